@@ -11,8 +11,11 @@ interface Change {
   after: string;
 }
 
+const repeat = "repeated request, applied only once";
+
 describe.each([oneShard, apart])("$name", (layout) => {
-  const { call, newKey } = new AuthServer({ ...withoutSearch, "webhook-allow-private": "true" }, layout);
+  const auth = new AuthServer({ ...withoutSearch, "webhook-allow-private": "true" }, layout);
+  const { call, newKey } = auth;
   const inAcme = { ...admin, "X-Corvo-Namespace": "acme" };
   const entries = async (query = "", who = admin) =>
     (await call("GET", `/audit-logs?${query}`, undefined, who)).json.audit_logs;
@@ -129,9 +132,84 @@ describe.each([oneShard, apart])("$name", (layout) => {
     ["/webhooks", { url: "http://127.0.0.1:9/", enabled: false }],
     ["/approval-policies", { name: "once", queue: "once" }],
   ])("records no second creation when POST %s is sent again", async (path, body) => {
-    const create = () => changes("POST", path, { ...body, request_id: path });
-    expect(await create()).toBeDefined();
-    expect(await create()).toBeUndefined();
+    const create = () => audited("POST", path, { ...body, request_id: path });
+    expect((await create()).changes).toBeDefined();
+    expect(await create()).toMatchObject({ changes: undefined, decision: repeat });
+  });
+
+  const addJobs = async (queue: string, length: number): Promise<string[]> =>
+    (await call("POST", "/enqueue/batch", { jobs: Array.from({ length }, () => ({ queue })) }, inAcme)).json.job_ids;
+  const decisionsOf = async (subject: string): Promise<string[]> =>
+    (await entries(`subject=${subject}`, inAcme)).map(({ decision = "" }) => decision).reverse();
+
+  it("marks the repeats of a request, also while its first attempt is in flight", async () => {
+    const [id, ...job_ids] = await addJobs("resent", 3);
+    await call("POST", `/jobs/${id}/hold`, {}, inAcme);
+    await Promise.all([1, 2, 3].map(() => call("POST", `/jobs/${id}/approve`, { request_id: "approval" }, inAcme)));
+    const approvals = (await decisionsOf(id)).slice(1);
+    expect(approvals.map((text) => text.startsWith(repeat)).sort()).toEqual([false, true, true]);
+
+    const hold = () => audited("POST", "/jobs/bulk", { action: "hold", job_ids, request_id: "hold" });
+    const { decision } = await hold();
+    expect(decision).toBe("hold 2 jobs in resent by ID: 2 changed, 0 skipped");
+    expect((await hold()).decision).toBe(`${repeat}: ${decision}`);
+    expect(await decisionsOf(job_ids[0])).toEqual([decision]);
+
+    await audited("POST", "/schedules", { name: "resent", cron: "@daily", job: { queue: "resent" } });
+    const run = async (request_id: string) => (await audited("POST", "/schedules/resent/run", { request_id })).decision;
+    expect([await run("a"), await run("a"), await run("b")]).toEqual([undefined, repeat, undefined]);
+  });
+
+  it("credits a background action only with the jobs that it changed", async () => {
+    const [skipped, ...held] = await addJobs("tasks", 4);
+    await audited("POST", "/jobs/bulk", { action: "hold", job_ids: held });
+    const results = [];
+    for (const counts of ["3 changed, 1 skipped", "0 changed, 4 skipped"]) {
+      const request = { action: "approve", job_ids: [skipped, ...held], async: true };
+      const id = (await call("POST", "/jobs/bulk", request, inAcme)).json.bulk_operation_id;
+      await auth.server.idle();
+      const action = `approve 4 jobs in tasks by ID: task ${id}`;
+      expect(await decisionsOf(id)).toEqual([`${action} started`, `${action} completed, ${counts}`]);
+      results.push((await entries(`subject=${id}`))[0]);
+    }
+    expect(results[0]).toMatchObject({ principal: "admin", namespace: "acme", job_count: 3, job_ids: held });
+    expect(results[1].job_ids).toBeUndefined();
+    expect(await decisionsOf(skipped)).toEqual([]);
+    expect(await entries(`subject=${held[0]}`)).toMatchObject([{ id: results[0].id }, {}]);
+  });
+
+  it("says how far a cancelled background action came", async () => {
+    const request = { action: "hold", job_ids: await addJobs("slow", 3), spread_ms: 3_600_000 };
+    const id = (await call("POST", "/jobs/bulk", request, inAcme)).json.bulk_operation_id;
+    await auth.server.idle();
+    await audited("POST", `/bulk/${id}/cancel`, {});
+    await auth.server.advance(1000);
+    expect((await decisionsOf(id)).at(-1)).toMatch(/ cancelled, 1 changed, 0 skipped, 2 not reached$/);
+  });
+
+  it("finds the actions on jobs by their queue, also if the jobs have finished, moved or are gone", async () => {
+    const [moved, deleted, retried] = await addJobs("source", 3);
+    const paths = [];
+    for (const [method, path, body] of [
+      ["POST", `/jobs/${moved}/move`, { queue: "target" }],
+      ["POST", "/jobs/bulk", { action: "cancel", job_ids: [deleted, retried] }],
+      ["DELETE", `/jobs/${deleted}`, undefined],
+      ["POST", "/jobs/bulk", { action: "retry", job_ids: [retried] }],
+    ] as const)
+      paths.unshift({ path: (await audited(method, path, body)).path });
+    expect(await entries("subject=source", inAcme)).toMatchObject(paths);
+    expect(await entries("subject=target", inAcme)).toMatchObject(paths.slice(-1));
+  });
+
+  it("hides admins' entries from operators only in the default namespace", async () => {
+    for (const [namespace, who, seen] of [
+      ["default", admin, 0],
+      ["acme", inAcme, 1],
+    ] as const) {
+      const operator = as(await newKey({ name: "reader", role: "operator", namespace }));
+      await audited("POST", "/queues/by-admin/pause", {}, who);
+      expect((await entries("subject=by-admin", operator)) ?? []).toHaveLength(seen);
+    }
   });
 
   it("lists the jobs that a bulk action changed, and finds the action by a job", async () => {

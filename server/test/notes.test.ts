@@ -113,10 +113,31 @@ it("records the action, the filter and the number of jobs of a bulk action, but 
   const [id] = [await add(), await add()];
   const filter = { queue: "bulky", tags: { customer: "c42" }, payload_contains: "Lovelace" };
   const matching = 'matching {"queue":"bulky","tags":{"customer":"***"},"payload_contains":"***"}';
-  expect(await decisionOf({ action: "cancel", job_ids: [id] })).toBe("cancel 1 job by ID: 1 changed");
-  expect(await decisionOf({ action: "cancel", filter })).toBe(`cancel 2 jobs ${matching}: 1 changed`);
+  expect(await decisionOf({ action: "cancel", job_ids: [id] })).toBe(
+    "cancel 1 job in bulky by ID: 1 changed, 0 skipped",
+  );
+  expect(await decisionOf({ action: "cancel", filter })).toBe(
+    `cancel 2 jobs in bulky ${matching}: 1 changed, 1 skipped`,
+  );
   const ofCustomer = { group: "c42", sequence: "c42", limit_name: "api", limit_key: "c42", chain_id: "c42" };
   expect(await decisionOf({ action: "cancel", filter: ofCustomer })).toMatch(/^cancel 0 jobs matching (?!.*c42)/);
   const { token } = (await rest.post("jobs/bulk/preview", { action: "delete", filter })).json;
-  expect(await decisionOf({ action: "delete", token, async: true })).toContain(`delete 2 jobs ${matching}: task bulk_`);
+  expect(await decisionOf({ action: "delete", token, async: true })).toContain(
+    `delete 2 jobs in bulky ${matching}: task bulk_`,
+  );
+});
+
+it.each([false, true])("finds a bulk action by the queue that its filter matched (background: %s)", async (async) => {
+  const { rest } = server;
+  const queue = `matched-${async}`;
+  await rest.add(queue, { tags: { of: queue } });
+  const request = { action: "cancel", filter: { tags: { of: queue } }, async, request_id: queue };
+  await rest.post("jobs/bulk", request);
+  await server.idle();
+  const [{ decision }] = (await rest.get(`audit-logs?subject=${queue}`)).json.audit_logs;
+  expect(decision).toMatch(new RegExp(`^cancel 1 job in ${queue} matching .*1 changed, 0 skipped$`));
+  await rest.post("jobs/bulk", request);
+  const [repeat] = (await rest.get("audit-logs")).json.audit_logs;
+  expect(repeat.decision).toMatch(/^repeated request, applied only once: cancel 1 job /);
+  expect(repeat.job_ids).toBeUndefined();
 });

@@ -33,7 +33,7 @@ it("what a bulk operation does in the background is done for who asked", async (
   expect((await events("cancelled")).map(({ job_id, actor }) => [job_id, actor])).toEqual(
     json.job_ids.map((id: string) => [id, "ada"]),
   );
-  expect(await audited("/api/v1/jobs/bulk")).toEqual(["ada"]);
+  expect(await audited("/api/v1/jobs/bulk")).toEqual(["ada", "ada"]); // Its start and its result.
 });
 
 it("what the slots of a schedule add is added for who put it, whatever the request says", async () => {
@@ -92,4 +92,22 @@ it("a namespace that must exist and does not is refused, and nothing comes into 
   expect((await server.rest.post("auth/keys", { name: "l", namespace: "keyed" }, wants("default"))).status).toBe(200);
   expect((await server.rest.get("queues", wants("keyed"))).status).toBe(200);
   expect((await server.rest.get("queues", wants("default"))).status).toBe(200);
+});
+
+it("the audit log gets each background operation's result once, also across a restart", async () => {
+  const first = await serve();
+  const start = async (more: object): Promise<string> => {
+    const job_ids = [await first.rest.add("q"), await first.rest.add("q")];
+    return (await first.rest.post("jobs/bulk", { action: "hold", job_ids, ...more })).json.bulk_operation_id;
+  };
+  const tasks = [await start({ async: true }), await start({ spread_ms: 3_600_000 })];
+  await first.idle();
+  await first.stop();
+  const second = await serve({}, first.dir);
+  await second.advance(3_600_000);
+  for (const id of tasks)
+    expect((await second.rest.get(`audit-logs?subject=${id}`)).json.audit_logs).toMatchObject([
+      { decision: expect.stringMatching(/completed, 2 changed, 0 skipped$/) },
+      { decision: expect.stringMatching(/started$/) },
+    ]);
 });

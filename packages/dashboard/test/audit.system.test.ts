@@ -20,7 +20,7 @@ it("shows who changed what from which value, and the jobs of a bulk action, on a
   const [bulk, budget] = [0, 1].map((row) => page.locator("[data-row]").nth(row));
   await budget.waitFor();
   expect(await budget.innerText()).toMatch(/anonymous\s+acme\s+Set budget queue research\s+daily_usd: 5 → 50/);
-  expect(await bulk.innerText()).toContain("cancel 30 jobs by ID: 30 changed; “INC-7”");
+  expect(await bulk.innerText()).toContain("cancel 30 jobs in orders by ID: 30 changed, 0 skipped; “INC-7”");
   const isCut = (cells: Element[]) => cells.some((cell) => cell.scrollWidth > cell.clientWidth);
   expect(await page.getByRole("cell").evaluateAll(isCut)).toBe(false);
 

@@ -27,7 +27,7 @@ import { UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Route } from "@corvo/transport";
-import { audit } from "../api/interceptors/audit.js";
+import { audit, auditedJobQueue } from "../api/interceptors/audit.js";
 import { fieldLimits } from "../api/interceptors/field-limits.js";
 import { logIndex } from "../api/interceptors/log-index.js";
 import { oneChange } from "../api/interceptors/one-change.js";
@@ -126,6 +126,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     logIndex(rpc),
     readTurns(rpc),
     unknownQueues(rpc),
+    auditedJobQueue(rpc),
   ];
   const settings = [settingChanges(services, ofServer.rpc), settingVersions];
   const ofAccess = [...interceptors, oneChange(rpc), ...settings];

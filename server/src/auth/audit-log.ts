@@ -1,18 +1,19 @@
 // Writes the audit log, which records who changed what. Shard 0 stores it for the whole server.
 
 import { create, type DescMethod, ScalarType, toBinary } from "@bufbuild/protobuf";
-import { AuditEntrySchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
+import { type AuditEntry, AuditEntrySchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
 import { AuditChangeSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { type Clock, isRefusal, packBulkBlock, Verb } from "@corvo/protocol";
 import { type Call, methodPath } from "@corvo/transport";
 import type { CommandRelay } from "../cluster/relay.js";
-import type { Principal } from "./principal.js";
+import { defaultNamespace, type Principal } from "./principal.js";
 
 const textMax = 1024;
 /** The log keeps up to 20,000 records in memory, so each has a limited size. */
 const valueCharsMax = 500;
 const changesBytesMax = 4096;
-const jobsMax = 1000;
+const queuesCharsMax = 4096;
+export const auditedJobsMax = 1000;
 
 /** The values that a request has changed in one namespace. They contain no secrets. */
 export interface ChangedSetting {
@@ -28,10 +29,19 @@ export interface ChangedJobs {
   times: ArrayLike<number>;
 }
 
+/** A background bulk action that a request has started. */
+export interface StartedTask {
+  id: string;
+  /** Receives the request's record, after it has been written. */
+  onRecorded(entry: AuditEntry): Promise<void>;
+}
+
 export interface AuditDetails extends Partial<ChangedSetting> {
   note?: string;
   decision?: string;
   jobs?: ChangedJobs;
+  queues?: readonly string[];
+  task?: StartedTask;
 }
 
 /** Delivers audit records to the leader of shard 0, which stores the audit log. This works from any node. */
@@ -50,12 +60,22 @@ export class AuditLog {
    * because the audited change has already happened. If shard 0 has no leader, the promise resolves at once and the
    * record is written later.
    */
-  add(
+  async add(
     principal: Principal,
     call: Pick<Call, "method" | "rest">,
     status: number,
     startedMs: number,
-    { namespace, subject = "", subjectName, changes = [], note = "", decision, jobs }: AuditDetails = {},
+    {
+      namespace,
+      subject = "",
+      subjectName,
+      changes = [],
+      note = "",
+      decision,
+      jobs,
+      queues = [],
+      task,
+    }: AuditDetails = {},
   ): Promise<void> {
     const { rest } = call;
     const url = rest === undefined ? methodPath(call.method) : rest.url;
@@ -72,32 +92,56 @@ export class AuditLog {
       statusCode: status,
       durationMs: Math.round(this.clock.monotonicMs() - startedMs),
       query: query < 0 ? "" : withoutTexts(call.method, url.slice(query + 1, query + 1 + textMax)),
-      subject: subject.slice(0, textMax),
+      subject: task?.id ?? subject.slice(0, textMax),
       note: note.slice(0, textMax),
       decision,
       subjectName,
       changes: stored,
       omittedChanges: changes.length - stored.length,
-      jobs: jobs?.seqs.length
-        ? packBulkBlock(jobs.seqs, jobs.times, 0, Math.min(jobs.seqs.length, jobsMax))
-        : undefined,
+      jobs: jobs && packJobs(jobs),
       jobCount: jobs?.seqs.length,
+      queues: fittingQueues(queues),
+      startsTask: task !== undefined,
     });
+    await this.write(entry, principal.prefix === "" ? "" : principal.namespace, principal.name);
+    await task?.onRecorded(entry);
+  }
+
+  /** Adds the result of a background bulk action, as a copy of the record that `start`ed it. */
+  addResult(start: AuditEntry, decision: string, jobs: ChangedJobs, jobCount: number): Promise<void> {
+    const entry = { ...start, decision, jobs: packJobs(jobs), jobCount, startsTask: false, endsTask: true };
+    return this.write(entry, start.namespace === defaultNamespace ? "" : start.namespace, start.principal);
+  }
+
+  private write(entry: AuditEntry, namespace: string, principal: string): Promise<void> {
     const command = {
       verb: Verb.AUDIT,
       flags: 0,
-      namespace: principal.prefix === "" ? "" : principal.namespace,
-      principal: principal.name,
+      namespace,
+      principal,
       requestHash: undefined,
       body: toBinary(AuditEntrySchema, entry),
     };
     const written = this.target.call(command).then((outcome) => {
       if (!isRefusal(outcome) || outcome.reason === "READ_ONLY") return;
-      const lost = `${principal.name || "anonymous"} ${url.slice(0, textMax).split("?")[0]} ${status}`;
+      const lost = `${entry.principal} ${entry.path} ${entry.statusCode}`;
       this.onError(new Error(`could not write a request to the audit log: ${lost}: ${outcome.message}`), "audit");
     });
     return this.target.hasLeader ? written : Promise.resolve();
   }
+}
+
+function packJobs({ seqs, times }: ChangedJobs): Uint8Array {
+  return seqs.length === 0 ? new Uint8Array(0) : packBulkBlock(seqs, times, 0, Math.min(seqs.length, auditedJobsMax));
+}
+
+/** Returns as many queues as fit into a record. */
+function fittingQueues(queues: readonly string[]): string[] {
+  let chars = 0;
+  return [...new Set(queues)].filter((queue) => {
+    chars += queue.length + 2;
+    return chars <= queuesCharsMax;
+  });
 }
 
 /** Returns as many changes as fit into a record. */

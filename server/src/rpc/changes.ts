@@ -5,18 +5,26 @@ import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufb
 import { type Refusal, requestHash, type Verb } from "@corvo/protocol";
 import type { Command, Reply } from "@corvo/replica";
 import type { Call } from "@corvo/transport";
-import type { ChangedJobs, ChangedSetting } from "../auth/audit-log.js";
+import type { ChangedJobs, ChangedSetting, StartedTask } from "../auth/audit-log.js";
 import { principalOf } from "../auth/principal.js";
 import { toRpcError } from "../util/messages.js";
 import { callerOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
+import { noticingRepeat } from "./repeats.js";
 
 /**
  * For each call, the number of Raft commands that it has submitted and that have not been rejected. The audit log uses
  * this number to tell whether a failed call may have changed data. Commands that are still in flight count too, because
  * they can be applied after the call has ended.
  */
-const counts = new WeakMap<Call, { commands: number }>();
+const counts = new WeakMap<Call, CommandCount>();
+
+export interface CommandCount {
+  /** It leaves out the commands that an earlier attempt of the request had executed. */
+  commands: number;
+  /** Whether an earlier attempt with the same request ID had executed all or part of the request. */
+  isRepeat: boolean;
+}
 
 /**
  * Maps a call to a description of what it did, which is stored in the call's audit record. Handlers use this map if
@@ -30,17 +38,26 @@ export const decisions = new WeakMap<Call, string>();
  */
 export const changedSettings = new WeakMap<Call, readonly ChangedSetting[]>();
 
-/** The jobs that a call's bulk action has changed or selected, for its audit record. */
+/** The jobs that a call's bulk action has changed, for its audit record. */
 export const changedJobs = new WeakMap<Call, ChangedJobs>();
 
-/**
- * Starts counting the Raft commands that a call submits. Returns a function that reports whether the call may have
- * changed any data so far.
- */
-export function watchChanges(call: Call): () => boolean {
-  const count = { commands: 0 };
+/** The queues of the jobs that a call acts on, for its audit record. */
+export const queuesOfCall = new WeakMap<Call, readonly string[]>();
+
+/** The background bulk action that a call has started, for its audit record. */
+export const startedTasks = new WeakMap<Call, StartedTask>();
+
+/** Starts counting the Raft commands that a call submits. The result stays up to date. */
+export function watchChanges(call: Call): Readonly<CommandCount> {
+  const count = { commands: 0, isRepeat: false };
   counts.set(call, count);
-  return () => count.commands > 0;
+  return count;
+}
+
+/** Marks a call as a repeat, for the audit log. Use it if a handler finds the earlier attempt without a command. */
+export function noteRepeat(call: Call): void {
+  const count = counts.get(call);
+  if (count !== undefined) count.isRepeat = true;
 }
 
 /**
@@ -60,13 +77,18 @@ export function submitFor({ replica, guard }: RpcDeps, call: Call, given: Comman
   const count = counts.get(call);
   if (count === undefined) return replica.submit(command, reply);
   count.commands++;
-  replica.submit(command, {
+  const counting: Reply = {
     respond: (bytes, granted) => reply.respond(bytes, granted),
     reject(refusal) {
       count.commands--;
       reply.reject(refusal);
     },
-  });
+  };
+  const onRepeat = (): void => {
+    count.commands--;
+    count.isRepeat = true;
+  };
+  replica.submit(command, noticingRepeat(replica, command, counting, onRepeat));
 }
 
 /**

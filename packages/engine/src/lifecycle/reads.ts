@@ -536,6 +536,12 @@ export class JobReads {
     return archivedQueue(this.state, this.tenant, bytes, place) !== undefined;
   }
 
+  /** Returns the queue of an archived job, without reading the whole job. */
+  queueOfArchived(bytes: Uint8Array, place: ArchivePlace): string | undefined {
+    const queue = archivedQueue(this.state, this.tenant, bytes, place);
+    return queue && nameFor(this.tenant, queue);
+  }
+
   /**
    * Explains why a job is not running, or returns undefined if it has finished or does not exist. `fetchWaits` tells
    * whether a fetch is waiting for the queue with a full name.

@@ -4,17 +4,32 @@ import { type DescMethod, isMessage } from "@bufbuild/protobuf";
 import type { Interceptor, StreamResponse, UnaryResponse } from "@connectrpc/connect";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { DeclareSchedulesResponseSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
+import { parseJobId } from "@corvo/protocol";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
 import type { Guard } from "../../auth/guard.js";
 import { defaultNamespace, frozen, Principal, principalOf, sees } from "../../auth/principal.js";
 import { restStatusOf } from "../../auth/refusals.js";
-import { changedJobs, changedSettings, decisions, watchChanges } from "../../rpc/changes.js";
+import {
+  changedJobs,
+  changedSettings,
+  checkAccessUnchanged,
+  decisions,
+  queuesOfCall,
+  startedTasks,
+  watchChanges,
+} from "../../rpc/changes.js";
+import { readsOf } from "../../rpc/context.js";
+import type { RpcDeps } from "../../rpc/deps.js";
+import { findJob } from "../../rpc/find-job.js";
 import { callIn } from "../../util/call-context.js";
 
 /**
  * Writes an audit record for each change that an administrator makes. Rejected requests and dry runs change nothing, so
  * they are not recorded. A failed call is still recorded if it changed something before it failed, or if it ended with
  * an internal error and may therefore have changed something.
+ *
+ * A request that is sent again with its request ID gets a record that is marked as a repeat. It is not left out, because
+ * the crash that lost the first response may also have lost the first record.
  */
 export const audit =
   (guard: Pick<Guard, "audit" | "directory" | "noteDenied">): Interceptor =>
@@ -36,7 +51,7 @@ export const audit =
     // The role and the namespace decide who may read the record, and the call itself may change them.
     const before = frozen(caller);
     const recorded = isOfServer ? new Principal(before.identity, defaultNamespace) : before;
-    const hasChanged = watchChanges(call);
+    const count = watchChanges(call);
     let status = successStatus;
     let isRoutine = false;
     let decision: string | undefined;
@@ -60,16 +75,50 @@ export const audit =
       // the log.
       if (
         !principal.anonymous &&
-        (status < 400 || status >= 500 || hasChanged()) &&
+        (status < 400 || status >= 500 || count.commands > 0) &&
         validateOnly !== true &&
         !isRoutine
       ) {
-        const details = { subject, note, decision, jobs: changedJobs.get(call) };
+        const { isRepeat, commands } = count;
+        const details = {
+          subject,
+          note,
+          decision: isRepeat ? [repeatMark, decision].filter(Boolean).join(": ") : decision,
+          jobs: isRepeat && commands === 0 ? undefined : changedJobs.get(call),
+          queues: queuesOfCall.get(call),
+          task: isRepeat ? undefined : startedTasks.get(call),
+        };
         const settings = changedSettings.get(call)?.filter(({ changes }) => changes.length > 0) ?? [];
         const records = settings.length === 0 ? [details] : settings.map((one) => ({ ...details, ...one }));
         await Promise.all(records.map((record) => guard.audit.add(principal, place, status, startedMs, record)));
       }
     }
+  };
+
+const repeatMark = "repeated request, applied only once";
+
+/**
+ * Finds the queue of the job that an audited request is about, before the request can move or delete the job. It can
+ * wait for the disk, so it is separate from `audit`, which runs before a request's size is checked.
+ */
+export const auditedJobQueue =
+  (deps: RpcDeps): Interceptor =>
+  (next) =>
+  async (request) => {
+    if (request.stream || !rulesOf(request.method).audited) return next(request);
+    const subject = subjectOf(request.method, request.message);
+    const id = parseJobId(subject);
+    if (id === undefined) return next(request);
+    const call = callIn(request.contextValues);
+    let queue = readsOf(deps, call).queueOfLive(id);
+    if (queue === undefined) {
+      // The request itself reports a job that cannot be read.
+      queue = (await findJob(deps, call, subject).catch(() => undefined))?.queue;
+      checkAccessUnchanged(deps, call);
+    }
+    const { queue: target } = request.message as { queue?: string };
+    queuesOfCall.set(call, [queue ?? "", target ?? ""].filter(Boolean));
+    return next(request);
   };
 
 /**

@@ -44,12 +44,14 @@ import {
   whoSeesThis,
 } from "../../features/bulk/choose.js";
 import { type BulkWork, Outcome, runChunk } from "../../features/bulk/chunks.js";
-import { describeAction } from "../../features/bulk/describe.js";
+import { describeAction, describeCounts } from "../../features/bulk/describe.js";
 import { type Action, countDryRun, eligibility } from "../../features/bulk/dry-run.js";
 import { Previews, previewMs } from "../../features/bulk/previews.js";
 import { progressOf, taskMessage } from "../../features/bulk/progress.js";
+import { queuesOfJobs } from "../../features/bulk/queues.js";
+import { TaskResults } from "../../features/bulk/task-results.js";
 import { frequentErrorMessages } from "../../features/error-groups/messages.js";
-import { changedJobs, decisions, submitChecked } from "../../rpc/changes.js";
+import { changedJobs, decisions, noteRepeat, queuesOfCall, startedTasks, submitChecked } from "../../rpc/changes.js";
 import { commands } from "../../rpc/commands.js";
 import { type Caller, callerOf, clientOfCall, principalName, readsOf } from "../../rpc/context.js";
 import { warnOfDamage } from "../../rpc/find-job.js";
@@ -73,20 +75,30 @@ type BulkResponse = MessageInitShape<typeof pb.BulkResponseSchema>;
 export function bulkService(given: ServiceDeps): Handlers<typeof pb.BulkService> {
   const runner = given.bulkRunner;
   const deps: BulkContext = { ...given, runner, previews: new Previews() };
+  const results = new TaskResults(given.replica, given.shards[0].replica, given.guard.audit);
+  const addResults = (): Promise<void> =>
+    results.addMissing().catch((cause: Error) => {
+      deps.log.warn("could not write the result of a bulk operation to the audit log", { error: cause.message });
+    });
+  runner.afterTask = addResults;
+  const resume = (): void => {
+    runner.wake();
+    void addResults();
+  };
   // Whenever this node becomes the leader, it resumes the background bulk actions that a restart or an earlier leader
   // left unfinished.
-  void deps.replica.whenServing().then(() => runner.wake());
+  void deps.replica.whenServing().then(resume);
   let wasServing = false;
   given.events.onEntry(() => {
     const { serving } = deps.replica;
-    if (serving && !wasServing) runner.wake();
+    if (serving && !wasServing) resume();
     wasServing = serving;
   });
   const { cancelBulkTask } = commands(deps, pb.BulkService);
   return {
     async bulk(request, context) {
       const startMs = deps.clock.monotonicMs();
-      const response = await bulk(deps, callOf(context), request);
+      const response = await bulk(deps, results, callOf(context), request);
       if (response.affected !== undefined) response.durationMs = BigInt(Math.round(deps.clock.monotonicMs() - startMs));
       return warnOfDamage(callOf(context), response);
     },
@@ -117,7 +129,12 @@ export function bulkService(given: ServiceDeps): Handlers<typeof pb.BulkService>
   };
 }
 
-async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Promise<BulkResponse> {
+async function bulk(
+  deps: BulkContext,
+  results: TaskResults,
+  call: Call,
+  request: pb.BulkRequest,
+): Promise<BulkResponse> {
   checkAction(request.action, request.moveToQueue, request.priority);
   fullName(principalOf(call), request.moveToQueue);
   checkCondition(request.filter?.payloadJq ?? "");
@@ -148,17 +165,29 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
     deps.guard.checkUnchanged(call);
     return { ...counts, damagedJobIds: chosen.damagedJobIds, logIndex: BigInt(engine.appliedIndex) };
   }
-  // Describe the action for the audit log before it runs, so that it is recorded even if it fails halfway.
-  decisions.set(call, describeAction(request, total, chosen.filter));
+  await describe(deps, call, request, chosen);
   const isTask = request.async || request.spreadMs > 0n || total > synchronousJobsMax;
   if (!isTask && request.requestId === "") return runNow(deps, call, request, chosen);
   const started = await (isTask ? startTask : rememberSelection)(deps, call, request, chosen);
   if (started.immediate !== undefined) return runRemembered(deps, call, request, started);
-  decisions.set(call, `${decisions.get(call)}: task ${started.id}`);
-  changedJobs.set(call, chosen);
+  const unknown = chosen.unknown > 0 ? `${chosen.unknown} not found, ` : "";
+  decisions.set(call, `${decisions.get(call)}: ${unknown}task ${started.id} started`);
+  startedTasks.set(call, { id: started.id, onRecorded: (entry) => results.started(entry) });
   // The background task contains only jobs that exist, so unknown job IDs are reported in this response instead.
   const skipped: Record<string, bigint> = chosen.unknown > 0 ? { not_found: BigInt(chosen.unknown) } : {};
   return { ...queued(call, started, chosen.seqs.length), skipped, damagedJobIds: chosen.damagedJobIds };
+}
+
+/** Describes an action for the audit log before it runs, so that it is recorded even if it fails halfway. */
+async function describe(deps: BulkContext, call: Call, request: pb.BulkRequest, chosen: Chosen): Promise<void> {
+  const found =
+    chosen.queues?.map((queue) => ownName(principalOf(call), queue)) ??
+    (await queuesOfJobs(readsOf(deps, call), deps.replica.archive, chosen));
+  const queues = [...new Set(found)].sort();
+  decisions.set(call, describeAction(request, chosen.seqs.length + chosen.unknown, queues, chosen.filter));
+  const target = request.action === "move" ? request.moveToQueue : "";
+  const filtered = chosen.filter === undefined ? "" : (request.filter?.queue ?? "");
+  queuesOfCall.set(call, [filtered, target, ...queues].filter(Boolean));
 }
 
 /**
@@ -221,13 +250,9 @@ async function runNow(
   chosen: Chosen,
   once?: BulkWork["request"],
 ): Promise<BulkResponse> {
-  const decision =
-    decisions.get(call) ??
-    `retry of ${describeAction(request, chosen.seqs.length + chosen.unknown, "the earlier selection")}`;
-  decisions.set(call, decision);
+  if (!decisions.has(call)) await describe(deps, call, request, { ...chosen, filter: "the earlier selection" });
   const leave = deps.open.bulkActions.enter(call);
   const { affected, skipped, damagedJobIds } = await runBlocks(deps, call, request, chosen, once).finally(leave);
-  decisions.set(call, `${decision}: ${affected} changed`);
   const { appliedIndex } = deps.replica.engine;
   setLogIndex(call, appliedIndex);
   return {
@@ -251,6 +276,13 @@ async function runBlocks(
   const log = { engine: deps.replica.engine, call: (command: Command) => submitChecked(deps, call, command) };
   const changed = { seqs: [] as number[], times: [] as number[] };
   changedJobs.set(call, changed);
+  const action = decisions.get(call);
+  const describeUpTo = (reached: number): void => {
+    const done = changed.seqs.length;
+    const text = describeCounts(done, chosen.unknown + reached - done, chosen.seqs.length - reached);
+    decisions.set(call, `${action}: ${text}`);
+  };
+  if (chosen.seqs.length === 0) describeUpTo(0);
   if (chosen.unknown > 0) count(Outcome.notFound, chosen.unknown);
   for (let from = 0; from < chosen.seqs.length; from += bulkBlockJobs) {
     const places = Array.from({ length: Math.min(bulkBlockJobs, chosen.seqs.length - from) }, (_, i) => from + i);
@@ -273,6 +305,7 @@ async function runBlocks(
       changed.seqs.push(chosen.seqs[place]);
       changed.times.push(chosen.times[place]);
     }
+    describeUpTo(from + places.length);
   }
   const affected = counts.get(Outcome.done) ?? 0;
   counts.delete(Outcome.done);
@@ -397,9 +430,13 @@ function earlierResponse(
   if (request.requestId === "" || request.validateOnly || request.jobIds.length > 0) return undefined;
   const reads = readsOf(deps, call);
   const started = reads.bulkStartOfRequest(request.requestId, hashOf(request));
-  if (started?.immediate !== undefined) return runRemembered(deps, call, request, started);
-  const task = started && reads.bulkTask(started.id);
-  return task && queued(call, started, task.total);
+  if (started === undefined) return undefined;
+  noteRepeat(call);
+  if (started.immediate !== undefined) return runRemembered(deps, call, request, started);
+  const task = reads.bulkTask(started.id);
+  if (task === undefined) return undefined;
+  decisions.set(call, `${describeAction(request, task.total, [], "the earlier selection")}: task ${task.id}`);
+  return queued(call, started, task.total);
 }
 
 function queued(call: Call, { id, logIndex }: BulkStarted, total: number) {

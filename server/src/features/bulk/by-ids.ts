@@ -19,6 +19,8 @@ const stepIds = 1_000;
 export interface Chosen {
   /** The filter that selected the jobs, as the audit log shows it. It is undefined if they were listed by ID. */
   filter?: string;
+  /** The full names of the queues in which the filter found the jobs. */
+  queues?: string[];
   seqs: ArrayLike<number>;
   times: ArrayLike<number>;
   /** The number of IDs that belong to no job. They are reported as not found. */

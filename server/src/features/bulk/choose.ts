@@ -72,6 +72,7 @@ export async function choose(deps: BulkContext, call: Call, request: BulkRequest
       times,
       unknown: 0,
       filter,
+      queues: selection.groups.map(([queue]) => queue),
       ...((request.unchanged || skipsChanged) && { states, since: { fence: lastFence, index } }),
     };
   }
@@ -88,6 +89,7 @@ export async function choose(deps: BulkContext, call: Call, request: BulkRequest
     times: selection.created,
     unknown: 0,
     filter: selection.filter,
+    queues: selection.groups.map(([queue]) => queue),
     damagedJobIds: selection.damagedJobIds,
     ...(selection.skipsChanged && { states: selection.states, since: { fence, index: selection.index } }),
   };

@@ -5,6 +5,7 @@ import { type SearchFilter, SearchFilterSchema } from "@corvo/gen/corvo/v1/searc
 import { rejected } from "@corvo/transport";
 
 const filterCharsMax = 800;
+const namedQueuesMax = 3;
 const maskedFields = [
   "payloadContains",
   "payloadJq",
@@ -36,8 +37,20 @@ export function describeFilter(filter: SearchFilter): string {
   return text.length > filterCharsMax ? `${text.slice(0, filterCharsMax)}...` : text;
 }
 
-/** Returns a text such as `delete 3 jobs matching {"queue":"mail"}`. `filter` is undefined for jobs that were listed by ID. */
-export function describeAction({ action, moveToQueue, priority }: BulkRequest, jobs: number, filter?: string): string {
+/** Returns a text such as `delete 3 jobs in mail matching {"queue":"mail"}`. `filter` is undefined for jobs that were listed by ID. */
+export function describeAction(
+  { action, moveToQueue, priority }: BulkRequest,
+  jobs: number,
+  queues: readonly string[],
+  filter?: string,
+): string {
   const target = action === "move" ? ` to ${moveToQueue}` : action === "change_priority" ? ` to ${priority}` : "";
-  return `${action} ${jobs} ${jobs === 1 ? "job" : "jobs"} ${filter === undefined ? "by ID" : `matching ${filter}`}${target}`;
+  const more = queues.length > namedQueuesMax ? ` and ${queues.length - namedQueuesMax} more` : "";
+  const place = queues.length === 0 ? "" : ` in ${queues.slice(0, namedQueuesMax).join(", ")}${more}`;
+  return `${action} ${jobs} ${jobs === 1 ? "job" : "jobs"}${place} ${filter === undefined ? "by ID" : `matching ${filter}`}${target}`;
+}
+
+/** Returns a text such as `2 changed, 1 skipped`. An action that ends early leaves jobs that it has not reached. */
+export function describeCounts(changed: number, skipped: number, notReached: number): string {
+  return `${changed} changed, ${skipped} skipped${notReached > 0 ? `, ${notReached} not reached` : ""}`;
 }

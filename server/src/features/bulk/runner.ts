@@ -45,6 +45,8 @@ export class BulkRunner {
   private pausing = 0;
   private readonly waits = new ConditionWaits();
   private stopped = false;
+  /** Runs when this runner stops working on a task. It must not reject. */
+  afterTask?: () => Promise<void>;
 
   constructor(
     private readonly replica: ChunkLog & { readonly frozen?: unknown },
@@ -62,10 +64,12 @@ export class BulkRunner {
     for (const task of this.replica.engine.bulkTasks()) {
       if (task.state !== BulkState.running || this.running.has(task.serial)) continue;
       this.running.add(task.serial);
-      void this.run(task.id).finally(() => {
-        this.running.delete(task.serial);
-        this.waits.check();
-      });
+      void this.run(task.id)
+        .then(() => (this.stopped ? undefined : this.afterTask?.()))
+        .finally(() => {
+          this.running.delete(task.serial);
+          this.waits.check();
+        });
     }
   }
 

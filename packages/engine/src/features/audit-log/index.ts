@@ -16,11 +16,13 @@ export interface AuditQuery {
   principal: string;
   method: string;
   pathPrefix: string;
-  /** A job's ID also matches the bulk actions that list the job. */
+  /** A job's ID also matches the bulk actions that list the job, and a queue's name the actions on its jobs. */
   subject: string;
   /** The same subject with its namespace in front, as the server's admins write it. */
   fullSubject?: string;
   serial?: number;
+  /** Matches only the rows that start or end a background bulk action. */
+  onlyTasks?: boolean;
   /** Entries of callers with this role are left out. */
   exceptRole: string;
   /** The time range in Unix milliseconds, including both ends. */
@@ -97,8 +99,19 @@ function auditRecords(s: State, _tenant: Tenant, query: AuditQuery): { total: nu
     const { seqs, times } = readBulkBlock(entry.jobsBytes);
     return times.some((ms, i) => ms === job.createdMs && formatJobId(ms, seqs[i]) === query.subject);
   };
+  const listsQueue = (): boolean => {
+    for (let i = 0; i < entry.queuesCount; i++) {
+      const queue = entry.buf.subarray(entry.queuesStart[i], entry.queuesEnd[i]);
+      if (equalBytes(queue, subject) || equalBytes(queue, fullSubject)) return true;
+    }
+    return false;
+  };
   const hasSubject = (): boolean =>
-    is(subject, "subjectBytes") || is(fullSubject, "subjectBytes") || is(subject, "subjectNameBytes") || listsJob();
+    is(subject, "subjectBytes") ||
+    is(fullSubject, "subjectBytes") ||
+    is(subject, "subjectNameBytes") ||
+    listsJob() ||
+    listsQueue();
   const rows: AuditRecord[] = [];
   let total = 0;
   for (const row of auditTable.newestFirst(s)) {
@@ -106,6 +119,7 @@ function auditRecords(s: State, _tenant: Tenant, query: AuditQuery): { total: nu
     if (createdMs < query.fromMs || createdMs > query.toMs) continue;
     if (query.serial !== undefined && row.serial !== query.serial) continue;
     row.read(entry);
+    if (query.onlyTasks && !entry.startsTask && !entry.endsTask) continue;
     if (
       !is(namespace, "namespaceBytes") ||
       !is(principal, "principalBytes") ||
