@@ -164,6 +164,7 @@ const alwaysEmpty: Record<number, string> = {
   64: "it needs a memory that is nearly full",
   65: "it needs a memory that is more than half full",
   80: "its rows exist only while the events of a deleted webhook are being removed",
+  92: "the leader copies these results at once",
 };
 
 test("the newest recording has rows in every table of the engine", async () => {

@@ -64,7 +64,7 @@ export async function withWorker(
     ran.push(`unbook/${job.undoing?.result}/${payload === large}`);
   });
   worker.handle("rental", async (_payload, job) => {
-    await job.step("reserve", effect("rental/reserve"), { undo: { job: "refund", payload: {} } });
+    await job.step("reserve", effect("rental/reserve", large), { undo: { job: "refund", payload: {} } });
     await job.waitFor("pick-up");
   });
   worker.handle("refund", async (_payload, job) => {
