@@ -99,13 +99,8 @@ function auditRecords(s: State, _tenant: Tenant, query: AuditQuery): { total: nu
     const { seqs, times } = readBulkBlock(entry.jobsBytes);
     return times.some((ms, i) => ms === job.createdMs && formatJobId(ms, seqs[i]) === query.subject);
   };
-  const listsQueue = (): boolean => {
-    for (let i = 0; i < entry.queuesCount; i++) {
-      const queue = entry.buf.subarray(entry.queuesStart[i], entry.queuesEnd[i]);
-      if (equalBytes(queue, subject) || equalBytes(queue, fullSubject)) return true;
-    }
-    return false;
-  };
+  const listsQueue = (): boolean =>
+    entry.queuesBytes.some((queue) => equalBytes(queue, subject) || equalBytes(queue, fullSubject));
   const hasSubject = (): boolean =>
     is(subject, "subjectBytes") ||
     is(fullSubject, "subjectBytes") ||

@@ -8,7 +8,9 @@ import { replaceField } from "../../core/tables/bytes.js";
 import { mergeTags, tagFields } from "../../core/tags.js";
 
 /** `JobOptions` has the field numbers of `EnqueueRequest`. */
-const ownTags = (step: ChainStepReader): Uint8Array => new EnqueueRequestReader().read(step.optionsBytes).tagsJsonBytes;
+function ownTags(step: ChainStepReader): Uint8Array {
+  return new EnqueueRequestReader().read(step.optionsBytes).tagsJsonBytes;
+}
 
 /** Returns the encoded options of the step that follows the job of `previous`, with the tags that it inherits. */
 export function optionsWithTags(s: State, previous: EnqueueRequestReader, step: ChainStepReader): Uint8Array {
