@@ -85,6 +85,7 @@
       gives: { jobs: [] }
 
 - name: the callback of a batch cannot be merged into another job
+  tags: [sdk]
   steps:
     - batches.create: { callback: { queue: =q, payload: 1, defined: { flow: { sequence: { key: s, mode: replace } } } } }
       fails: INVALID_VALUE
