@@ -175,6 +175,7 @@ export const relations = {
   DeleteApiKeyRequest: [implies(given("by_name"), { properties: { key_hash: { pattern: "^[0-9a-f]{64}$" } } })],
   SetBudgetRequest: [
     { anyOf: [{ properties: { scope: { const: "global" } } }, given("target")] },
+    when("scope", "tag", { properties: { target: { pattern: "^[^*]*[:=][^*]*$" } } }),
     when("remove_daily_usd", true, { properties: { daily_usd: { type: "null" } } }),
     when("remove_per_job_usd", true, { properties: { per_job_usd: { type: "null" } } }),
   ],
