@@ -103,6 +103,7 @@ describe("webhooks over REST", () => {
         enabled: true,
         retry_limit: 20,
         created_at: expect.stringMatching(/Z$/),
+        version: expect.stringMatching(/./),
         delivered: 0,
         pending: 0,
         dead: 0,

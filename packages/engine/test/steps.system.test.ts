@@ -560,6 +560,7 @@ test("a signal that wakes a job is accepted even if the job or the memory has no
   const answers = bench.applyAll(times(limits.unreadSignalsMax / 2 + 1, () => signalCommand(job.jobId, "noise")));
   expect(answers.flatMap(({ refusal }) => refusal?.reason ?? [])).toEqual(["QUOTA_EXCEEDED"]);
   bench.freeMemoryBytes = -1_000_000;
+  expect(bench.apply(signalCommand(other.jobId, "noise")).refusal).toBeUndefined();
   expect(bench.apply(signalCommand(other.jobId, "noise")).refusal?.reason).toBe("MEMORY_FULL");
   expect(bench.write(job, [], bench.suspension(job, 1)).action).toBe(StepAction.SUSPENDED);
   bench.apply(signalCommand(job.jobId, "go"));
