@@ -89,7 +89,7 @@ func TestEveryOptionOfTheAPICanBeSet(t *testing.T) {
 				check(field.MapValue().Message())
 			case isSet && !field.IsMap() && field.Message() != nil:
 				check(field.Message())
-			case !isSet && !isSetForAllCalls(field) && !isHidden(field):
+			case !isSet && !isSetForAllCalls(field) && !isHidden(field) && !guardsAnEdit(field):
 				t.Errorf("the SDK cannot set %s; add an option for it, or list it in notOffered", name)
 			}
 		}
@@ -129,6 +129,11 @@ func TestItemsAndFollowUpsHaveTheFieldsOfAnEnqueueRequest(t *testing.T) {
 func isSetForAllCalls(field protoreflect.FieldDescriptor) bool {
 	return slices.Contains([]protoreflect.Name{"request_id", "note", "hold_id", "from_step", "as_new", "skip_undo", "undo_anyway", "if_state", "min_index", "validate_only"}, field.Name()) ||
 		field.FullName() == "corvo.v1.CancelJobRequest.force" || field.FullName() == "corvo.v1.DeleteJobRequest.force"
+}
+
+// guardsAnEdit reports whether a field keeps two people from editing a setting at once, in the dashboard or the command line.
+func guardsAnEdit(field protoreflect.FieldDescriptor) bool {
+	return field.Name() == "expected_version"
 }
 
 // isHidden reports whether a field is for the server's own use.

@@ -147,6 +147,8 @@ test("a job that was undoing its steps is restored in the middle of that rollbac
   const { job_id, fence } = await rest.take("orders");
   await completeStep(rest, { job_id, fence }, "charge", "x".repeat(5000), { undo: { queue: "refunds" } });
   await discard(rest, { job_id, fence }, "out of stock");
+  // The undo gets its job when the leader has brought the step's large result.
+  await expect.poll(async () => (await rest.get(`jobs/${job_id}/steps`)).json.steps[0].undos[0].job_id).toBeDefined();
   const before = await rest.get(`jobs/${job_id}/steps`);
   expect(before.json.steps[0].undos).toMatchObject([{ state: "started" }]);
   await stop();
