@@ -24,9 +24,10 @@ const compileCache = { NODE_COMPILE_CACHE: join(root, "node_modules/.cache/compi
 /**
  * Requirements of each target, and the directories that `clean: true` in its template empties. They must not contain
  * hand-written files. `plugins` lists the files in tools/protogen that determine the plugins of a target with a hash.
- * A target without a `folder` writes single files next to hand-written code. A template in Python is a program.
+ * A target without a `folder` writes single files next to hand-written code. A template that is not YAML is a program.
  */
 const targets = {
+  proto: { template: "tools/protogen/follow-up-options.ts", prepare: () => undefined },
   ts: { template: "buf.gen.yaml", folder: "gen/ts/src", prepare: () => undefined },
   go: {
     template: "tools/protogen/buf.gen.go.yaml",
@@ -80,6 +81,7 @@ process.exit(failed ? 1 : 0);
 
 function generate(template, out = ".") {
   if (template.endsWith(".py")) return run("python3", [template, out]).ok;
+  if (template.endsWith(".ts")) return run(process.execPath, [template, out]).ok;
   return run("buf", ["generate", "--template", template, "-o", out]).ok;
 }
 

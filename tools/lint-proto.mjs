@@ -2,6 +2,7 @@
 // with clients of Corvo v0.3 and of the newest release (buf breaking against the images in proto/baseline).
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { withoutAcceptedBreaks } from "./protogen/accepted-breaks.ts";
 import { releasedApi } from "./release-steps.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -24,8 +25,10 @@ let failed = false;
 for (const { args, help } of checks) {
   const { status, stdout, stderr, error } = spawnSync(buf, args, { cwd: root, encoding: "utf8" });
   if (error === undefined && status === 0) continue;
+  const complaints = withoutAcceptedBreaks(stdout);
+  if (stdout !== "" && complaints === "" && stderr === "") continue;
   failed = true;
-  console.error(`buf ${args.join(" ")}: ${help}\n${error?.message ?? ""}${stdout}${stderr}`);
+  console.error(`buf ${args.join(" ")}: ${help}\n${error?.message ?? ""}${complaints}${stderr}`);
 }
 if (!failed) console.log("proto: lint, format and compatibility with v0.3 and the newest release are fine");
 process.exit(failed ? 1 : 0);

@@ -177,7 +177,8 @@ export function additionsWithoutLevel(listing: string): string[] {
 }
 
 function itemsOf(listing: string): Set<string> {
-  const lines = listing.trim().split("\n");
+  // `EnqueueRequest` has replaced this message of 0.5.0, so it must keep all of that message's fields.
+  const lines = listing.replace("corvo.v1.LifecycleEnqueueItem:", "corvo.v1.EnqueueRequest:").trim().split("\n");
   return new Set(
     lines.flatMap((line) => {
       const [subject, items = ""] = line.split(": ");

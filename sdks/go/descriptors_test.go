@@ -110,21 +110,6 @@ func TestEveryOptionOfTheAPICanBeSet(t *testing.T) {
 	}
 }
 
-// The SDK sends the bytes of an EnqueueRequest as an item of a frame, and copies its fields into JobOptions.
-func TestItemsAndFollowUpsHaveTheFieldsOfAnEnqueueRequest(t *testing.T) {
-	request := new(corvov1.EnqueueRequest).ProtoReflect().Descriptor().Fields()
-	item := new(corvov1.LifecycleEnqueueItem).ProtoReflect().Descriptor().Fields()
-	options := new(corvov1.JobOptions).ProtoReflect().Descriptor().Fields()
-	for _, pair := range [][2]protoreflect.FieldDescriptors{{request, item}, {options, request}} {
-		for i := range pair[0].Len() {
-			field := pair[0].Get(i)
-			if other := pair[1].ByNumber(field.Number()); other == nil || other.Name() != field.Name() || other.Kind() != field.Kind() {
-				t.Errorf("%s has no counterpart", field.FullName())
-			}
-		}
-	}
-}
-
 // isSetForAllCalls reports whether Client.prepare sets a field.
 func isSetForAllCalls(field protoreflect.FieldDescriptor) bool {
 	return slices.Contains([]protoreflect.Name{"request_id", "note", "hold_id", "from_step", "as_new", "skip_undo", "undo_anyway", "if_state", "min_index", "validate_only"}, field.Name()) ||

@@ -11,6 +11,7 @@ import {
   FileDescriptorSetSchema,
 } from "@bufbuild/protobuf/wkt";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { withoutAcceptedBreaks } from "./accepted-breaks.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const baseline = "proto/baseline/corvo-v0.3.binpb";
@@ -26,6 +27,7 @@ function buf(...args: string[]) {
 }
 
 const v03 = fromBinary(FileDescriptorSetSchema, readFileSync(join(root, baseline)));
+const replaced = "LifecycleEnqueueItem";
 const workerOf = (image: FileDescriptorSet) =>
   image.file.find((file) => file.name === "corvo/v1/worker.proto")?.messageType as DescriptorProto[];
 
@@ -38,7 +40,7 @@ function complaints(change: (messages: DescriptorProto[]) => void, against = bas
   const image = fromBinary(FileDescriptorSetSchema, readFileSync(current));
   change(workerOf(image));
   writeFileSync(path, toBinary(FileDescriptorSetSchema, image));
-  return buf("breaking", path, "--against", against).output;
+  return withoutAcceptedBreaks(buf("breaking", path, "--against", against).output);
 }
 
 test("the protos as they are break no client of v0.3", () => {
@@ -46,12 +48,13 @@ test("the protos as they are break no client of v0.3", () => {
 });
 
 test("giving any field of v0.3 another number fails", () => {
-  const fields = workerOf(v03).flatMap((message) =>
+  const kept = workerOf(v03).filter(({ name }) => name !== replaced);
+  const fields = kept.flatMap((message) =>
     message.field.map((field) => ({ message: message.name, field: field.name })),
   );
-  expect(fields).toHaveLength(104);
+  expect(fields).toHaveLength(101);
   const said = complaints((messages) => {
-    for (const old of workerOf(v03)) {
+    for (const old of kept) {
       for (const { name } of old.field) {
         const field = messages.find((message) => message.name === old.name)?.field.find((one) => one.name === name);
         if (field === undefined) throw new Error(`${old.name}.${name} is gone`);
@@ -61,6 +64,16 @@ test("giving any field of v0.3 another number fails", () => {
   });
   for (const { message, field } of fields)
     expect(said).toMatch(new RegExp(`field "\\d+" with name "${field}" on message "${message}" was deleted`));
+});
+
+test("only EnqueueRequest can replace the item of a frame, because it had the same fields", () => {
+  const fieldsOf = (message: string) => workerOf(v03).find(({ name }) => name === message)!.field;
+  expect(fieldsOf(replaced)).toEqual(fieldsOf("EnqueueRequest"));
+  const said = complaints((messages) => {
+    const frame = messages.find(({ name }) => name === "LifecycleStreamRequest")!;
+    frame.field.find(({ name }) => name === "enqueues")!.typeName = ".corvo.v1.JobOptions";
+  });
+  expect(said).toContain('"enqueues" on message "LifecycleStreamRequest" changed type');
 });
 
 test("another name or type of a field fails", () => {

@@ -106,7 +106,7 @@ func stream(ctx context.Context, client corvov1connect.WorkerServiceClient, queu
 		}
 		return answer, err
 	}
-	added, err := ask(&corvov1.LifecycleStreamRequest{RequestId: 1, Enqueues: []*corvov1.LifecycleEnqueueItem{{Queue: queue, PayloadJson: "{}"}}})
+	added, err := ask(&corvov1.LifecycleStreamRequest{RequestId: 1, Enqueues: []*corvov1.EnqueueRequest{{Queue: queue, PayloadJson: "{}"}}})
 	if err != nil {
 		return "", err
 	}

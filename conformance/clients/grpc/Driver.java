@@ -24,7 +24,7 @@ String newId() {
 
 int stream(String queue, int count) throws Exception {
   var frames = client.streamLifecycle();
-  var job = LifecycleEnqueueItem.newBuilder().setQueue(queue);
+  var job = EnqueueRequest.newBuilder().setQueue(queue);
   int enqueued = 0;
   for (int i = 0; i < count + 8; i++) {
     if (i >= 8) enqueued += frames.read().getEnqueuedJobIdsCount();

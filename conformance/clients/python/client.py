@@ -39,7 +39,7 @@ def stream(stub, queue):
         assert answer.request_id == frame["request_id"] and answer.error == "", answer
         return answer
 
-    added = ask(request_id=1, enqueues=[pb.LifecycleEnqueueItem(queue=queue, payload_json="{}")])
+    added = ask(request_id=1, enqueues=[pb.EnqueueRequest(queue=queue, payload_json="{}")])
     fetched = ask(request_id=2, queues=[queue], worker_id="python", fetch_count=4, wait_ms=5000)
     assert [job.job_id for job in fetched.jobs] == list(added.enqueued_job_ids), fetched
     job = fetched.jobs[0]

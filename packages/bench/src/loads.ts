@@ -16,7 +16,6 @@ import {
   FetchRequestTag,
   FetchResponseReader,
   LifecycleStreamRequestTag as Frame,
-  LifecycleEnqueueItemTag,
   LifecycleStreamResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { Latencies } from "./histogram.js";
@@ -212,9 +211,9 @@ class StreamWorker {
     for (let i = 0; i < enqueue; i++) {
       const item: JobItem = load.item?.(this.run.started - enqueue + i) ?? load;
       const at = beginMessage(w, Frame.enqueues, item.payload.length + item.queue.length + 6);
-      putText(w, LifecycleEnqueueItemTag.queue, item.queue);
-      putText(w, LifecycleEnqueueItemTag.payloadJson, item.payload);
-      if (item.tags) putText(w, LifecycleEnqueueItemTag.tagsJson, item.tags);
+      putText(w, EnqueueRequestTag.queue, item.queue);
+      putText(w, EnqueueRequestTag.payloadJson, item.payload);
+      if (item.tags) putText(w, EnqueueRequestTag.tagsJson, item.tags);
       endMessage(w, at);
     }
     return envelope(w.buf.slice(0, w.pos));

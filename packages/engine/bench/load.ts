@@ -6,7 +6,7 @@ import { putBytes, putInt32, putText, putUint64, Writer } from "@corvo/gen/corvo
 import type { FlowInit } from "@corvo/gen/corvo/v1/flow_fast.js";
 import {
   AckBatchItemTag,
-  encodeLifecycleEnqueueItem,
+  encodeEnqueueRequest,
   FetchBatchJobReader,
   LifecycleStreamRequestTag,
   LifecycleStreamResponseReader,
@@ -49,7 +49,7 @@ export function cpuUs(): number {
 
 export function encodeJob(flow?: FlowInit, payloadJson = payload): Uint8Array {
   const w = new Writer(512);
-  encodeLifecycleEnqueueItem(w, { queue: "mail", payloadJson, flow });
+  encodeEnqueueRequest(w, { queue: "mail", payloadJson, flow });
   return w.copy();
 }
 

@@ -163,7 +163,7 @@ func frameOf(r LifecycleRequest) *corvov1.LifecycleStreamRequest {
 		frame.Acks = append(frame.Acks, item)
 	}
 	for _, job := range r.Enqueues {
-		frame.Enqueues = append(frame.Enqueues, &corvov1.LifecycleEnqueueItem{
+		frame.Enqueues = append(frame.Enqueues, &corvov1.EnqueueRequest{
 			Queue: job.Queue, PayloadJson: string(job.Payload),
 		})
 	}

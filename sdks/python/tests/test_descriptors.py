@@ -132,10 +132,3 @@ def test_every_word_of_the_api_is_accepted(option: str, field: str) -> None:
     assert words
     assert [getattr(corvo.add("q", 1, **{option: word})._request, field) for word in words] == words
     assert option != "priority" or get_args(Priority) == (*words, *range(3, 10))
-
-
-def test_a_job_in_a_frame_has_the_fields_of_a_single_one() -> None:
-    def fields(message: Any) -> set[tuple[str, int, int]]:
-        return {(field.name, field.number, field.type) for field in message.DESCRIPTOR.fields}
-
-    assert fields(pb.LifecycleEnqueueItem) == fields(pb.EnqueueRequest)

@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs";
 import { getExtension, hasExtension, ScalarType } from "@bufbuild/protobuf";
 import { createEcmaScriptPlugin, runNodeJs } from "@bufbuild/protoplugin";
 import { printEncoder } from "./encoder.mjs";
+import { printOptionMasks } from "./option-masks.ts";
 import { withReaders } from "./read-messages.ts";
 import { printReader } from "./reader.mjs";
 
@@ -19,6 +20,7 @@ function generateTs(schema) {
   const runtime = schema.generateFile(`${runtimePath}.ts`);
   runtime.print(`// @generated from tools/protogen/fast/runtime.ts. Do not edit.`);
   runtime.print(readFileSync(new URL("./runtime.ts", import.meta.url), "utf8").trimEnd());
+  printOptionMasks(schema);
 
   const readMessages = withReaders(messages);
   const files = new Map();

@@ -49,7 +49,7 @@ func stream(ctx context.Context, client corvov1grpc.WorkerServiceClient, queue s
 		if i < count {
 			frame := &pb.LifecycleStreamRequest{RequestId: uint64(i)}
 			if i%20 == 0 {
-				frame.Enqueues = []*pb.LifecycleEnqueueItem{{Queue: queue}}
+				frame.Enqueues = []*pb.EnqueueRequest{{Queue: queue}}
 			}
 			must(0, frames.Send(frame))
 		}

@@ -537,7 +537,10 @@ type Job struct {
 	RetriedAs string `protobuf:"bytes,169,opt,name=retried_as,json=retriedAs,proto3" json:"retried_as,omitempty"`
 	// The key that the job's handler can send to other systems as an idempotency key. It is the job's ID, unless Corvo has
 	// created or imported the job. If Corvo creates the job again after a restore, it has a new ID but the same key.
-	StableKey     string `protobuf:"bytes,178,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
+	StableKey string `protobuf:"bytes,178,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
+	// The settings that the job was given, in the form in which `Enqueue` takes them. Defaults are left out, and so are
+	// the job's data, its keys, its start time and its links to other jobs.
+	Options       *EnqueueRequest `protobuf:"bytes,315,opt,name=options,proto3" json:"options,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1004,6 +1007,13 @@ func (x *Job) GetStableKey() string {
 		return x.StableKey
 	}
 	return ""
+}
+
+func (x *Job) GetOptions() *EnqueueRequest {
+	if x != nil {
+		return x.Options
+	}
+	return nil
 }
 
 // A job that another job depends on.
@@ -3079,7 +3089,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\x12)\n" +
 	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\x12\x1d\n" +
 	"\n" +
-	"error_type\x18h \x01(\tR\terrorType\"\x82\x15\n" +
+	"error_type\x18h \x01(\tR\terrorType\"\xb7\x15\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -3160,7 +3170,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"retried_as\x18\xa9\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\tretriedAs\x12\x1e\n" +
 	"\n" +
-	"stable_key\x18\xb2\x01 \x01(\tR\tstableKeyB\r\n" +
+	"stable_key\x18\xb2\x01 \x01(\tR\tstableKey\x123\n" +
+	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptionsB\r\n" +
 	"\v_chain_step\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
@@ -3441,6 +3452,7 @@ var file_corvo_v1_job_proto_goTypes = []any{
 	(*Hold)(nil),                      // 39: corvo.v1.Hold
 	(*JobBatch)(nil),                  // 40: corvo.v1.JobBatch
 	(*Undoing)(nil),                   // 41: corvo.v1.Undoing
+	(*EnqueueRequest)(nil),            // 42: corvo.v1.EnqueueRequest
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
 	34, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
@@ -3467,47 +3479,48 @@ var file_corvo_v1_job_proto_depIdxs = []int32{
 	2,  // 21: corvo.v1.Job.cancel_cause:type_name -> corvo.v1.CancelCause
 	0,  // 22: corvo.v1.Job.ending:type_name -> corvo.v1.JobState
 	41, // 23: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
-	4,  // 24: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
-	4,  // 25: corvo.v1.FindJobResponse.job:type_name -> corvo.v1.Job
-	4,  // 26: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
-	0,  // 27: corvo.v1.AwaitJobsRequest.states:type_name -> corvo.v1.JobState
-	4,  // 28: corvo.v1.AwaitJobsResponse.jobs:type_name -> corvo.v1.Job
-	14, // 29: corvo.v1.AwaitJobsResponse.errors:type_name -> corvo.v1.AwaitError
-	33, // 30: corvo.v1.RetryJobRequest.seen:type_name -> corvo.v1.SeenJob
-	33, // 31: corvo.v1.MoveJobRequest.seen:type_name -> corvo.v1.SeenJob
-	33, // 32: corvo.v1.DeleteJobRequest.seen:type_name -> corvo.v1.SeenJob
-	34, // 33: corvo.v1.SeenJob.started_at:type_name -> google.protobuf.Timestamp
-	6,  // 34: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	8,  // 35: corvo.v1.JobService.FindJob:input_type -> corvo.v1.FindJobRequest
-	10, // 36: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	12, // 37: corvo.v1.JobService.AwaitJobs:input_type -> corvo.v1.AwaitJobsRequest
-	15, // 38: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	17, // 39: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	19, // 40: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	21, // 41: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	23, // 42: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	25, // 43: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	29, // 44: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	31, // 45: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	27, // 46: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	7,  // 47: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	9,  // 48: corvo.v1.JobService.FindJob:output_type -> corvo.v1.FindJobResponse
-	11, // 49: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	13, // 50: corvo.v1.JobService.AwaitJobs:output_type -> corvo.v1.AwaitJobsResponse
-	16, // 51: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	18, // 52: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	20, // 53: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	22, // 54: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	24, // 55: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	26, // 56: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	30, // 57: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	32, // 58: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	28, // 59: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	47, // [47:60] is the sub-list for method output_type
-	34, // [34:47] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	42, // 24: corvo.v1.Job.options:type_name -> corvo.v1.EnqueueRequest
+	4,  // 25: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
+	4,  // 26: corvo.v1.FindJobResponse.job:type_name -> corvo.v1.Job
+	4,  // 27: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
+	0,  // 28: corvo.v1.AwaitJobsRequest.states:type_name -> corvo.v1.JobState
+	4,  // 29: corvo.v1.AwaitJobsResponse.jobs:type_name -> corvo.v1.Job
+	14, // 30: corvo.v1.AwaitJobsResponse.errors:type_name -> corvo.v1.AwaitError
+	33, // 31: corvo.v1.RetryJobRequest.seen:type_name -> corvo.v1.SeenJob
+	33, // 32: corvo.v1.MoveJobRequest.seen:type_name -> corvo.v1.SeenJob
+	33, // 33: corvo.v1.DeleteJobRequest.seen:type_name -> corvo.v1.SeenJob
+	34, // 34: corvo.v1.SeenJob.started_at:type_name -> google.protobuf.Timestamp
+	6,  // 35: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	8,  // 36: corvo.v1.JobService.FindJob:input_type -> corvo.v1.FindJobRequest
+	10, // 37: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	12, // 38: corvo.v1.JobService.AwaitJobs:input_type -> corvo.v1.AwaitJobsRequest
+	15, // 39: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	17, // 40: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	19, // 41: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	21, // 42: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	23, // 43: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	25, // 44: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	29, // 45: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	31, // 46: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	27, // 47: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	7,  // 48: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	9,  // 49: corvo.v1.JobService.FindJob:output_type -> corvo.v1.FindJobResponse
+	11, // 50: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	13, // 51: corvo.v1.JobService.AwaitJobs:output_type -> corvo.v1.AwaitJobsResponse
+	16, // 52: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	18, // 53: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	20, // 54: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	22, // 55: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	24, // 56: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	26, // 57: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	30, // 58: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	32, // 59: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	28, // 60: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	48, // [48:61] is the sub-list for method output_type
+	35, // [35:48] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }

@@ -1107,8 +1107,10 @@ type JobSummary struct {
 	UndoneCount uint32 `protobuf:"varint,112,opt,name=undone_count,json=undoneCount,proto3" json:"undone_count,omitempty"`
 	// True if `payload_json` is empty because the payload is large. Only `Poll` leaves payloads out.
 	PayloadOmitted bool `protobuf:"varint,215,opt,name=payload_omitted,json=payloadOmitted,proto3" json:"payload_omitted,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The options that lists show, such as `time_limit_ms`. It is not set if the job has none of them.
+	Options       *EnqueueRequest `protobuf:"bytes,315,opt,name=options,proto3" json:"options,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobSummary) Reset() {
@@ -1370,6 +1372,13 @@ func (x *JobSummary) GetPayloadOmitted() bool {
 		return x.PayloadOmitted
 	}
 	return false
+}
+
+func (x *JobSummary) GetOptions() *EnqueueRequest {
+	if x != nil {
+		return x.Options
+	}
+	return nil
 }
 
 // The parameters of `SearchFulltext`.
@@ -2086,8 +2095,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x0etotal_at_least\x18d \x01(\bR\ftotalAtLeast\x12\x18\n" +
 	"\apartial\x18e \x01(\bR\apartial\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xeb\n" +
-	"\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xa0\v\n" +
 	"\n" +
 	"JobSummary\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
@@ -2132,7 +2140,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
 	"undo_count\x18o \x01(\rR\tundoCount\x12!\n" +
 	"\fundone_count\x18p \x01(\rR\vundoneCount\x120\n" +
-	"\x0fpayload_omitted\x18\xd7\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x0epayloadOmittedB\r\n" +
+	"\x0fpayload_omitted\x18\xd7\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x0epayloadOmitted\x123\n" +
+	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptionsB\r\n" +
 	"\v_chain_step\"d\n" +
 	"\x15SearchFulltextRequest\x12\x17\n" +
 	"\x01q\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xe8\aR\x01q\x12\x14\n" +
@@ -2221,6 +2230,7 @@ var file_corvo_v1_search_proto_goTypes = []any{
 	(*Flow)(nil),                   // 18: corvo.v1.Flow
 	(*Hold)(nil),                   // 19: corvo.v1.Hold
 	(*AwaitedStep)(nil),            // 20: corvo.v1.AwaitedStep
+	(*EnqueueRequest)(nil),         // 21: corvo.v1.EnqueueRequest
 }
 var file_corvo_v1_search_proto_depIdxs = []int32{
 	12, // 0: corvo.v1.SearchFilter.tags:type_name -> corvo.v1.SearchFilter.TagsEntry
@@ -2263,24 +2273,25 @@ var file_corvo_v1_search_proto_depIdxs = []int32{
 	18, // 37: corvo.v1.JobSummary.flow:type_name -> corvo.v1.Flow
 	19, // 38: corvo.v1.JobSummary.holds:type_name -> corvo.v1.Hold
 	20, // 39: corvo.v1.JobSummary.awaited:type_name -> corvo.v1.AwaitedStep
-	6,  // 40: corvo.v1.SearchFulltextResponse.results:type_name -> corvo.v1.FulltextResult
-	15, // 41: corvo.v1.FulltextResult.state:type_name -> corvo.v1.JobState
-	14, // 42: corvo.v1.FulltextResult.created_at:type_name -> google.protobuf.Timestamp
-	0,  // 43: corvo.v1.CountJobsRequest.filter:type_name -> corvo.v1.SearchFilter
-	11, // 44: corvo.v1.CountJobsResponse.counts:type_name -> corvo.v1.JobCount
-	1,  // 45: corvo.v1.SearchService.SearchJobs:input_type -> corvo.v1.SearchJobsRequest
-	9,  // 46: corvo.v1.SearchService.CountJobs:input_type -> corvo.v1.CountJobsRequest
-	4,  // 47: corvo.v1.SearchService.SearchFulltext:input_type -> corvo.v1.SearchFulltextRequest
-	7,  // 48: corvo.v1.SearchService.RebuildView:input_type -> corvo.v1.RebuildViewRequest
-	2,  // 49: corvo.v1.SearchService.SearchJobs:output_type -> corvo.v1.SearchJobsResponse
-	10, // 50: corvo.v1.SearchService.CountJobs:output_type -> corvo.v1.CountJobsResponse
-	5,  // 51: corvo.v1.SearchService.SearchFulltext:output_type -> corvo.v1.SearchFulltextResponse
-	8,  // 52: corvo.v1.SearchService.RebuildView:output_type -> corvo.v1.RebuildViewResponse
-	49, // [49:53] is the sub-list for method output_type
-	45, // [45:49] is the sub-list for method input_type
-	45, // [45:45] is the sub-list for extension type_name
-	45, // [45:45] is the sub-list for extension extendee
-	0,  // [0:45] is the sub-list for field type_name
+	21, // 40: corvo.v1.JobSummary.options:type_name -> corvo.v1.EnqueueRequest
+	6,  // 41: corvo.v1.SearchFulltextResponse.results:type_name -> corvo.v1.FulltextResult
+	15, // 42: corvo.v1.FulltextResult.state:type_name -> corvo.v1.JobState
+	14, // 43: corvo.v1.FulltextResult.created_at:type_name -> google.protobuf.Timestamp
+	0,  // 44: corvo.v1.CountJobsRequest.filter:type_name -> corvo.v1.SearchFilter
+	11, // 45: corvo.v1.CountJobsResponse.counts:type_name -> corvo.v1.JobCount
+	1,  // 46: corvo.v1.SearchService.SearchJobs:input_type -> corvo.v1.SearchJobsRequest
+	9,  // 47: corvo.v1.SearchService.CountJobs:input_type -> corvo.v1.CountJobsRequest
+	4,  // 48: corvo.v1.SearchService.SearchFulltext:input_type -> corvo.v1.SearchFulltextRequest
+	7,  // 49: corvo.v1.SearchService.RebuildView:input_type -> corvo.v1.RebuildViewRequest
+	2,  // 50: corvo.v1.SearchService.SearchJobs:output_type -> corvo.v1.SearchJobsResponse
+	10, // 51: corvo.v1.SearchService.CountJobs:output_type -> corvo.v1.CountJobsResponse
+	5,  // 52: corvo.v1.SearchService.SearchFulltext:output_type -> corvo.v1.SearchFulltextResponse
+	8,  // 53: corvo.v1.SearchService.RebuildView:output_type -> corvo.v1.RebuildViewResponse
+	50, // [50:54] is the sub-list for method output_type
+	46, // [46:50] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_search_proto_init() }

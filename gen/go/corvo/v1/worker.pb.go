@@ -636,8 +636,8 @@ type JobOptions struct {
 	RetryBaseDelayMs int64 `protobuf:"varint,114,opt,name=retry_base_delay_ms,json=retryBaseDelayMs,proto3" json:"retry_base_delay_ms,omitempty"`
 	// The longest delay between two attempts, in milliseconds. A value above 0 overrides `retry_max_delay`.
 	RetryMaxDelayMs int64 `protobuf:"varint,115,opt,name=retry_max_delay_ms,json=retryMaxDelayMs,proto3" json:"retry_max_delay_ms,omitempty"`
-	// How long to wait before the job can run, in milliseconds, counted from when the server enqueues it. The default is
-	// no delay.
+	// How long to wait before the job can run, in milliseconds. A delayed job starts in the `scheduled` state. REST also
+	// accepts `delay` with a duration such as `1h`.
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	// The job's limits, group and sequence, which control when it may start.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
@@ -809,7 +809,7 @@ type EnqueueRequest struct {
 	// The longest delay between two attempts, for example `1h`. The default is `10m`, and `0s` means no limit.
 	RetryMaxDelay string `protobuf:"bytes,106,opt,name=retry_max_delay,json=retryMaxDelay,proto3" json:"retry_max_delay,omitempty"`
 	// The earliest time at which the job may run. If you set this field, the job starts in the `scheduled` state, even if
-	// the time is in the past. To give a delay instead of a time, use `delay_ms`.
+	// the time is in the past. To give a delay instead of a time, use `delay_ms`. You cannot combine the two.
 	ScheduledAt *timestamppb.Timestamp `protobuf:"bytes,107,opt,name=scheduled_at,json=scheduledAt,proto3" json:"scheduled_at,omitempty"`
 	// How long the job may wait for a worker, for example `24h`. If no worker fetches the job in time, it moves to the
 	// `dead` state. The period starts when the job is enqueued or, for a delayed job, when it is due. By default jobs
@@ -882,8 +882,8 @@ type EnqueueRequest struct {
 	DependsOn []string `protobuf:"bytes,120,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
 	// The ID of an open batch to add the job to. The request fails if the batch does not exist or is already sealed.
 	BatchId string `protobuf:"bytes,121,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
-	// How long to wait before the job can run, in milliseconds. A delayed job starts in the `scheduled` state. You cannot
-	// combine this field with `scheduled_at`. REST also accepts `delay` with a duration such as `1h`.
+	// How long to wait before the job can run, in milliseconds. A delayed job starts in the `scheduled` state. REST also
+	// accepts `delay` with a duration such as `1h`.
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	// Ensures that the job is enqueued only once. The key lasts while the job is unfinished, and for at least 24 hours.
 	// During that time, another request with the same key and queue returns this job's ID, regardless of the request's
@@ -2027,7 +2027,10 @@ type FetchResponse struct {
 	Undoing *Undoing `protobuf:"bytes,143,opt,name=undoing,proto3" json:"undoing,omitempty"`
 	// The key to send to other systems as an idempotency key, because it is the same whenever this work is repeated, even
 	// after a restore. If this field is empty, the key is `job_id`.
-	StableKey     string `protobuf:"bytes,155,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
+	StableKey string `protobuf:"bytes,155,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
+	// The job's options that a handler gets and that have no field of their own here, such as `priority`. It is not set
+	// if the job has none of them.
+	Options       *EnqueueRequest `protobuf:"bytes,315,opt,name=options,proto3" json:"options,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2244,6 +2247,13 @@ func (x *FetchResponse) GetStableKey() string {
 	return ""
 }
 
+func (x *FetchResponse) GetOptions() *EnqueueRequest {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
 // The parameters of `FetchBatch`.
 type FetchBatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2455,7 +2465,10 @@ type FetchBatchJob struct {
 	Undoing *Undoing `protobuf:"bytes,143,opt,name=undoing,proto3" json:"undoing,omitempty"`
 	// The key to send to other systems as an idempotency key, because it is the same whenever this work is repeated, even
 	// after a restore. If this field is empty, the key is `job_id`.
-	StableKey     string `protobuf:"bytes,155,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
+	StableKey string `protobuf:"bytes,155,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
+	// The job's options that a handler gets and that have no field of their own here, such as `priority`. It is not set
+	// if the job has none of them.
+	Options       *EnqueueRequest `protobuf:"bytes,315,opt,name=options,proto3" json:"options,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2670,6 +2683,13 @@ func (x *FetchBatchJob) GetStableKey() string {
 		return x.StableKey
 	}
 	return ""
+}
+
+func (x *FetchBatchJob) GetOptions() *EnqueueRequest {
+	if x != nil {
+		return x.Options
+	}
+	return nil
 }
 
 // The result of `FetchBatch`.
@@ -3468,8 +3488,8 @@ type LifecycleStreamRequest struct {
 	FetchCount int32 `protobuf:"varint,6,opt,name=fetch_count,json=fetchCount,proto3" json:"fetch_count,omitempty"`
 	// The jobs to acknowledge, up to 10,000.
 	Acks []*AckBatchItem `protobuf:"bytes,7,rep,name=acks,proto3" json:"acks,omitempty"`
-	// The jobs to enqueue, up to 10,000.
-	Enqueues []*LifecycleEnqueueItem `protobuf:"bytes,8,rep,name=enqueues,proto3" json:"enqueues,omitempty"`
+	// The jobs to enqueue, up to 10,000. They cannot set `validate_only`.
+	Enqueues []*EnqueueRequest `protobuf:"bytes,8,rep,name=enqueues,proto3" json:"enqueues,omitempty"`
 	// How long to wait for a job if the frame has no other work, in milliseconds, up to 60,000. The server responds as
 	// soon as a job is available. The default is the server's `--idle-fetch-sleep` setting.
 	WaitMs uint32 `protobuf:"varint,100,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
@@ -3583,7 +3603,7 @@ func (x *LifecycleStreamRequest) GetAcks() []*AckBatchItem {
 	return nil
 }
 
-func (x *LifecycleStreamRequest) GetEnqueues() []*LifecycleEnqueueItem {
+func (x *LifecycleStreamRequest) GetEnqueues() []*EnqueueRequest {
 	if x != nil {
 		return x.Enqueues
 	}
@@ -3878,474 +3898,6 @@ func (x *JobDefaults) GetTimeLimitMs() int64 {
 	return 0
 }
 
-// A job to enqueue through `StreamLifecycle`. It has the same fields as `EnqueueRequest`.
-type LifecycleEnqueueItem struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name of the queue. Corvo creates the queue when you first use it.
-	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The job's input, as any JSON value. The worker receives it exactly as you sent it. The default is `{}`.
-	PayloadJson string `protobuf:"bytes,2,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
-	// Makes the job an agent job, which runs in several iterations within the limits that you set here.
-	Agent *AgentConfig `protobuf:"bytes,3,opt,name=agent,proto3" json:"agent,omitempty"`
-	// The job's priority within its queue. From highest to lowest, the priorities are `critical`, `high`, `normal`, and
-	// the digits `3` to `9`. `low` means `5`. The default is `normal`.
-	Priority string `protobuf:"bytes,100,opt,name=priority,proto3" json:"priority,omitempty"`
-	// Prevents duplicate jobs. While a job with this key is unfinished, enqueuing another job with the same key in the
-	// same queue returns the existing job. The key is released when the job is completed, dead, cancelled or deleted.
-	UniqueKey string `protobuf:"bytes,101,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
-	// How many seconds a completed job keeps its unique key, so that duplicates are still prevented. By default the key
-	// is released as soon as the job is completed. It needs `unique_key`.
-	UniquePeriod int64 `protobuf:"varint,102,opt,name=unique_period,json=uniquePeriod,proto3" json:"unique_period,omitempty"`
-	// The maximum number of attempts, including the first attempt. Both 0 and 1 mean that the job is never retried. The
-	// default is that of the worker's definition, or else 3. REST also accepts this field under the name
-	// `max_attempts`.
-	MaxRetries *int32 `protobuf:"varint,103,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
-	// How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed together
-	// from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter` (a random
-	// delay between half and all of the exponential delay). The default is `exponential`. With `auto`, the worker's
-	// definition decides, and otherwise `equal_jitter` applies.
-	RetryBackoff string `protobuf:"bytes,104,opt,name=retry_backoff,json=retryBackoff,proto3" json:"retry_backoff,omitempty"`
-	// The delay before the first retry, from which later delays are calculated, for example `5s` or `1m30s`. The default
-	// is `5s`.
-	RetryBaseDelay string `protobuf:"bytes,105,opt,name=retry_base_delay,json=retryBaseDelay,proto3" json:"retry_base_delay,omitempty"`
-	// The longest delay between two attempts, for example `1h`. The default is `10m`, and `0s` means no limit.
-	RetryMaxDelay string `protobuf:"bytes,106,opt,name=retry_max_delay,json=retryMaxDelay,proto3" json:"retry_max_delay,omitempty"`
-	// The earliest time at which the job may run. If you set this field, the job starts in the `scheduled` state, even if
-	// the time is in the past. To give a delay instead of a time, use `delay_ms`.
-	ScheduledAt *timestamppb.Timestamp `protobuf:"bytes,107,opt,name=scheduled_at,json=scheduledAt,proto3" json:"scheduled_at,omitempty"`
-	// How long the job may wait for a worker, for example `24h`. If no worker fetches the job in time, it moves to the
-	// `dead` state. The period starts when the job is enqueued or, for a delayed job, when it is due. By default jobs
-	// never expire.
-	ExpireAfter string `protobuf:"bytes,108,opt,name=expire_after,json=expireAfter,proto3" json:"expire_after,omitempty"`
-	// Labels for the job, as a JSON object. You can use tags in searches, budgets and approval policies.
-	TagsJson string `protobuf:"bytes,109,opt,name=tags_json,json=tagsJson,proto3" json:"tags_json,omitempty"`
-	// A unique ID that makes the request safe to retry. If you send the same request with the same ID within an hour, you
-	// get the original response and no second job is created. Reusing the ID for a different request fails with
-	// `REQUEST_ID_REUSED`. The server keeps at most 1,000,000 IDs and at most 256 MiB of responses, or less when it is
-	// low on memory. At either limit it forgets old IDs early, and a request with a forgotten ID is executed again. The
-	// prefixes `corvo-sdk-` and `corvo-node-` are reserved.
-	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// An initial checkpoint, as JSON. A checkpoint is saved state that a worker receives with the job, so that it can
-	// resume earlier work.
-	CheckpointJson string `protobuf:"bytes,111,opt,name=checkpoint_json,json=checkpointJson,proto3" json:"checkpoint_json,omitempty"`
-	// The ID of the job's parent, which lets you list and count related jobs. The parent job does not have to exist.
-	ParentId string `protobuf:"bytes,112,opt,name=parent_id,json=parentId,proto3" json:"parent_id,omitempty"`
-	// How long the job may wait for a worker, in milliseconds. A value above 0 overrides `expire_after`.
-	ExpireAfterMs int64 `protobuf:"varint,113,opt,name=expire_after_ms,json=expireAfterMs,proto3" json:"expire_after_ms,omitempty"`
-	// The delay before the first retry, in milliseconds. A value above 0 overrides `retry_base_delay`.
-	RetryBaseDelayMs int64 `protobuf:"varint,114,opt,name=retry_base_delay_ms,json=retryBaseDelayMs,proto3" json:"retry_base_delay_ms,omitempty"`
-	// The longest delay between two attempts, in milliseconds. A value above 0 overrides `retry_max_delay`.
-	RetryMaxDelayMs int64 `protobuf:"varint,115,opt,name=retry_max_delay_ms,json=retryMaxDelayMs,proto3" json:"retry_max_delay_ms,omitempty"`
-	// The producer's W3C trace context, in the form `00-<trace id>-<parent id>-<flags>`. Workers receive it with the job,
-	// so that they can continue the trace. By default, Corvo uses the request's `traceparent` header.
-	Traceparent string `protobuf:"bytes,128,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
-	// The ID of the schedule that created the job. Only the server sets this field, and it rejects requests that contain
-	// it.
-	ScheduleId string `protobuf:"bytes,129,opt,name=schedule_id,json=scheduleId,proto3" json:"schedule_id,omitempty"`
-	// The time of the scheduled run that created the job, in Unix milliseconds. Only the server sets this field, and it
-	// rejects requests that contain it.
-	ScheduleSlotMs uint64 `protobuf:"varint,130,opt,name=schedule_slot_ms,json=scheduleSlotMs,proto3" json:"schedule_slot_ms,omitempty"`
-	// Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests
-	// that contain it.
-	ImportedHold string `protobuf:"bytes,138,opt,name=imported_hold,json=importedHold,proto3" json:"imported_hold,omitempty"`
-	// The batch whose completion enqueued this job as its callback. Only the server sets this field, and it rejects
-	// requests that contain it.
-	CallbackOf *JobBatch `protobuf:"bytes,176,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
-	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted, and makes it return a job
-	// of any queue. The codeQ API sets this field.
-	IdempotencyFixed bool `protobuf:"varint,177,opt,name=idempotency_fixed,json=idempotencyFixed,proto3" json:"idempotency_fixed,omitempty"`
-	// The stable key of a job that Corvo creates or imports. Only the server sets this field, and it rejects requests that
-	// contain it.
-	StableKey string `protobuf:"bytes,178,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
-	// A codeQ task's command, as its producer spelled it. It also gives the job's callback codeQ's format.
-	CodeqCommand string `protobuf:"bytes,179,opt,name=codeq_command,json=codeqCommand,proto3" json:"codeq_command,omitempty"`
-	// The W3C `tracestate` that belongs to `traceparent`. If Corvo takes that from the request's header, it also takes
-	// the `tracestate` header, except for an item of a list that has its own `request_id`.
-	CodeqTraceState string `protobuf:"bytes,180,opt,name=codeq_trace_state,json=codeqTraceState,proto3" json:"codeq_trace_state,omitempty"`
-	// A codeQ task's `maxAttempts`, if it counts each failure as a further attempt.
-	CodeqMaxAttempts uint32 `protobuf:"varint,181,opt,name=codeq_max_attempts,json=codeqMaxAttempts,proto3" json:"codeq_max_attempts,omitempty"`
-	// Do not set this field, because `StreamLifecycle` does not support dry runs. The server rejects a job that sets this
-	// field.
-	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// Makes this job the first step of a chain. Corvo enqueues each later step when the previous step has been completed.
-	Chain *Chain `protobuf:"bytes,116,opt,name=chain,proto3" json:"chain,omitempty"`
-	// The ID of the chain that the job belongs to. Corvo sets it on the steps of a chain, so you rarely need to. It is
-	// ignored if you set `chain`.
-	ChainId string `protobuf:"bytes,117,opt,name=chain_id,json=chainId,proto3" json:"chain_id,omitempty"`
-	// The job's position in its chain, starting at 0. The `on_exit` job has -1, and the `on_failure` job has -2. This
-	// field is ignored if you set `chain`.
-	ChainStep *int32 `protobuf:"varint,118,opt,name=chain_step,json=chainStep,proto3,oneof" json:"chain_step,omitempty"`
-	// The job's chain and `depends_on` list as one JSON object, in the form that `GetJob` returns. This field is ignored
-	// if you set `chain`.
-	ChainConfigJson string `protobuf:"bytes,119,opt,name=chain_config_json,json=chainConfigJson,proto3" json:"chain_config_json,omitempty"`
-	// The IDs of jobs that must be completed before this job can run. Until then, this job stays `pending` and workers do
-	// not receive it. If one of the jobs does not exist, the request fails with `NOT_FOUND`, unless you set
-	// `ignore_missing_dependencies`.
-	DependsOn []string `protobuf:"bytes,120,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
-	// The ID of an open batch to add the job to. The request fails if the batch does not exist or is already sealed.
-	BatchId string `protobuf:"bytes,121,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
-	// How long to wait before the job can run, in milliseconds. A delayed job starts in the `scheduled` state. You cannot
-	// combine this field with `scheduled_at`. REST also accepts `delay` with a duration such as `1h`.
-	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
-	// Ensures that the job is enqueued only once. The key lasts while the job is unfinished, and for at least 24 hours.
-	// During that time, another request with the same key and queue returns this job's ID, regardless of the request's
-	// other fields. A request for another queue of the namespace fails with `ALREADY_EXISTS`. If your API key is limited
-	// to certain queues, the idempotency key applies only within the job's queue.
-	IdempotencyKey string `protobuf:"bytes,131,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
-	// host names in Punycode.
-	//
-	// Corvo signs the request with the namespace's callback secret, and retries it like a webhook. You can find failed
-	// callbacks under the built-in webhook `corvo-callbacks` (`corvo-callbacks-<namespace>` outside `default`).
-	CallbackUrl string `protobuf:"bytes,132,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
-	// Your `caller_id`, to record you as the job's creator. `WhoAmI` returns this ID. The server rejects any other value,
-	// so unlike a tag, this field proves who enqueued the job. Children, replays and imports do not inherit it.
-	Creator string `protobuf:"bytes,145,opt,name=creator,proto3" json:"creator,omitempty"`
-	// Treats jobs in `depends_on` that do not exist as completed. Use this option if a dependency may already have been
-	// deleted or removed by retention. A dependency that is deleted later, while this job is waiting, still blocks the
-	// job. If your API key is limited to certain queues, this option has no effect, and a missing dependency fails with
-	// `NOT_FOUND`.
-	IgnoreMissingDependencies bool `protobuf:"varint,137,opt,name=ignore_missing_dependencies,json=ignoreMissingDependencies,proto3" json:"ignore_missing_dependencies,omitempty"`
-	// The job's limits, group and sequence, which control when it may start.
-	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
-	// The longest time in milliseconds that one attempt may run, up to a day. The worker is then asked to stop. A result
-	// still completes the job, until the attempt fails after the worker's `stop_grace_ms`. The default is no limit.
-	TimeLimitMs   int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *LifecycleEnqueueItem) Reset() {
-	*x = LifecycleEnqueueItem{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *LifecycleEnqueueItem) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*LifecycleEnqueueItem) ProtoMessage() {}
-
-func (x *LifecycleEnqueueItem) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use LifecycleEnqueueItem.ProtoReflect.Descriptor instead.
-func (*LifecycleEnqueueItem) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
-}
-
-func (x *LifecycleEnqueueItem) GetQueue() string {
-	if x != nil {
-		return x.Queue
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetPayloadJson() string {
-	if x != nil {
-		return x.PayloadJson
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetAgent() *AgentConfig {
-	if x != nil {
-		return x.Agent
-	}
-	return nil
-}
-
-func (x *LifecycleEnqueueItem) GetPriority() string {
-	if x != nil {
-		return x.Priority
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetUniqueKey() string {
-	if x != nil {
-		return x.UniqueKey
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetUniquePeriod() int64 {
-	if x != nil {
-		return x.UniquePeriod
-	}
-	return 0
-}
-
-func (x *LifecycleEnqueueItem) GetMaxRetries() int32 {
-	if x != nil && x.MaxRetries != nil {
-		return *x.MaxRetries
-	}
-	return 0
-}
-
-func (x *LifecycleEnqueueItem) GetRetryBackoff() string {
-	if x != nil {
-		return x.RetryBackoff
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetRetryBaseDelay() string {
-	if x != nil {
-		return x.RetryBaseDelay
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetRetryMaxDelay() string {
-	if x != nil {
-		return x.RetryMaxDelay
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetScheduledAt() *timestamppb.Timestamp {
-	if x != nil {
-		return x.ScheduledAt
-	}
-	return nil
-}
-
-func (x *LifecycleEnqueueItem) GetExpireAfter() string {
-	if x != nil {
-		return x.ExpireAfter
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetTagsJson() string {
-	if x != nil {
-		return x.TagsJson
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetRequestId() string {
-	if x != nil {
-		return x.RequestId
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetCheckpointJson() string {
-	if x != nil {
-		return x.CheckpointJson
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetParentId() string {
-	if x != nil {
-		return x.ParentId
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetExpireAfterMs() int64 {
-	if x != nil {
-		return x.ExpireAfterMs
-	}
-	return 0
-}
-
-func (x *LifecycleEnqueueItem) GetRetryBaseDelayMs() int64 {
-	if x != nil {
-		return x.RetryBaseDelayMs
-	}
-	return 0
-}
-
-func (x *LifecycleEnqueueItem) GetRetryMaxDelayMs() int64 {
-	if x != nil {
-		return x.RetryMaxDelayMs
-	}
-	return 0
-}
-
-func (x *LifecycleEnqueueItem) GetTraceparent() string {
-	if x != nil {
-		return x.Traceparent
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetScheduleId() string {
-	if x != nil {
-		return x.ScheduleId
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetScheduleSlotMs() uint64 {
-	if x != nil {
-		return x.ScheduleSlotMs
-	}
-	return 0
-}
-
-func (x *LifecycleEnqueueItem) GetImportedHold() string {
-	if x != nil {
-		return x.ImportedHold
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetCallbackOf() *JobBatch {
-	if x != nil {
-		return x.CallbackOf
-	}
-	return nil
-}
-
-func (x *LifecycleEnqueueItem) GetIdempotencyFixed() bool {
-	if x != nil {
-		return x.IdempotencyFixed
-	}
-	return false
-}
-
-func (x *LifecycleEnqueueItem) GetStableKey() string {
-	if x != nil {
-		return x.StableKey
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetCodeqCommand() string {
-	if x != nil {
-		return x.CodeqCommand
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetCodeqTraceState() string {
-	if x != nil {
-		return x.CodeqTraceState
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetCodeqMaxAttempts() uint32 {
-	if x != nil {
-		return x.CodeqMaxAttempts
-	}
-	return 0
-}
-
-func (x *LifecycleEnqueueItem) GetValidateOnly() bool {
-	if x != nil {
-		return x.ValidateOnly
-	}
-	return false
-}
-
-func (x *LifecycleEnqueueItem) GetChain() *Chain {
-	if x != nil {
-		return x.Chain
-	}
-	return nil
-}
-
-func (x *LifecycleEnqueueItem) GetChainId() string {
-	if x != nil {
-		return x.ChainId
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetChainStep() int32 {
-	if x != nil && x.ChainStep != nil {
-		return *x.ChainStep
-	}
-	return 0
-}
-
-func (x *LifecycleEnqueueItem) GetChainConfigJson() string {
-	if x != nil {
-		return x.ChainConfigJson
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetDependsOn() []string {
-	if x != nil {
-		return x.DependsOn
-	}
-	return nil
-}
-
-func (x *LifecycleEnqueueItem) GetBatchId() string {
-	if x != nil {
-		return x.BatchId
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetDelayMs() int64 {
-	if x != nil {
-		return x.DelayMs
-	}
-	return 0
-}
-
-func (x *LifecycleEnqueueItem) GetIdempotencyKey() string {
-	if x != nil {
-		return x.IdempotencyKey
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetCallbackUrl() string {
-	if x != nil {
-		return x.CallbackUrl
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetCreator() string {
-	if x != nil {
-		return x.Creator
-	}
-	return ""
-}
-
-func (x *LifecycleEnqueueItem) GetIgnoreMissingDependencies() bool {
-	if x != nil {
-		return x.IgnoreMissingDependencies
-	}
-	return false
-}
-
-func (x *LifecycleEnqueueItem) GetFlow() *Flow {
-	if x != nil {
-		return x.Flow
-	}
-	return nil
-}
-
-func (x *LifecycleEnqueueItem) GetTimeLimitMs() int64 {
-	if x != nil {
-		return x.TimeLimitMs
-	}
-	return 0
-}
-
 // The server's response to one frame.
 type LifecycleStreamResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4391,7 +3943,7 @@ type LifecycleStreamResponse struct {
 
 func (x *LifecycleStreamResponse) Reset() {
 	*x = LifecycleStreamResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4403,7 +3955,7 @@ func (x *LifecycleStreamResponse) String() string {
 func (*LifecycleStreamResponse) ProtoMessage() {}
 
 func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4416,7 +3968,7 @@ func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleStreamResponse.ProtoReflect.Descriptor instead.
 func (*LifecycleStreamResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LifecycleStreamResponse) GetRequestId() uint64 {
@@ -4545,7 +4097,7 @@ type FrameError struct {
 
 func (x *FrameError) Reset() {
 	*x = FrameError{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4557,7 +4109,7 @@ func (x *FrameError) String() string {
 func (*FrameError) ProtoMessage() {}
 
 func (x *FrameError) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4570,7 +4122,7 @@ func (x *FrameError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameError.ProtoReflect.Descriptor instead.
 func (*FrameError) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FrameError) GetCode() string {
@@ -4627,7 +4179,7 @@ type Undoing struct {
 
 func (x *Undoing) Reset() {
 	*x = Undoing{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4639,7 +4191,7 @@ func (x *Undoing) String() string {
 func (*Undoing) ProtoMessage() {}
 
 func (x *Undoing) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4652,7 +4204,7 @@ func (x *Undoing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Undoing.ProtoReflect.Descriptor instead.
 func (*Undoing) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Undoing) GetJobId() string {
@@ -4740,7 +4292,7 @@ type FailRequest struct {
 
 func (x *FailRequest) Reset() {
 	*x = FailRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4752,7 +4304,7 @@ func (x *FailRequest) String() string {
 func (*FailRequest) ProtoMessage() {}
 
 func (x *FailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4765,7 +4317,7 @@ func (x *FailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRequest.ProtoReflect.Descriptor instead.
 func (*FailRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FailRequest) GetJobId() string {
@@ -4889,7 +4441,7 @@ type FailResponse struct {
 
 func (x *FailResponse) Reset() {
 	*x = FailResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4901,7 +4453,7 @@ func (x *FailResponse) String() string {
 func (*FailResponse) ProtoMessage() {}
 
 func (x *FailResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4914,7 +4466,7 @@ func (x *FailResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailResponse.ProtoReflect.Descriptor instead.
 func (*FailResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FailResponse) GetStatus() string {
@@ -4994,7 +4546,7 @@ type CommitRequest struct {
 
 func (x *CommitRequest) Reset() {
 	*x = CommitRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5006,7 +4558,7 @@ func (x *CommitRequest) String() string {
 func (*CommitRequest) ProtoMessage() {}
 
 func (x *CommitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5019,7 +4571,7 @@ func (x *CommitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitRequest.ProtoReflect.Descriptor instead.
 func (*CommitRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CommitRequest) GetJobId() string {
@@ -5161,7 +4713,7 @@ type CommitResponse struct {
 
 func (x *CommitResponse) Reset() {
 	*x = CommitResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5173,7 +4725,7 @@ func (x *CommitResponse) String() string {
 func (*CommitResponse) ProtoMessage() {}
 
 func (x *CommitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5186,7 +4738,7 @@ func (x *CommitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitResponse.ProtoReflect.Descriptor instead.
 func (*CommitResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CommitResponse) GetState() string {
@@ -5288,7 +4840,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5300,7 +4852,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5313,7 +4865,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ReleaseRequest) GetJobId() string {
@@ -5446,7 +4998,7 @@ type ReleaseResponse struct {
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5458,7 +5010,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5471,7 +5023,7 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReleaseResponse) GetStatus() string {
@@ -5513,7 +5065,7 @@ type HeartbeatJobUpdate struct {
 
 func (x *HeartbeatJobUpdate) Reset() {
 	*x = HeartbeatJobUpdate{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5525,7 +5077,7 @@ func (x *HeartbeatJobUpdate) String() string {
 func (*HeartbeatJobUpdate) ProtoMessage() {}
 
 func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5538,7 +5090,7 @@ func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobUpdate.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobUpdate) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HeartbeatJobUpdate) GetProgressJson() string {
@@ -5631,7 +5183,7 @@ type WorkerFacts struct {
 
 func (x *WorkerFacts) Reset() {
 	*x = WorkerFacts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5643,7 +5195,7 @@ func (x *WorkerFacts) String() string {
 func (*WorkerFacts) ProtoMessage() {}
 
 func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5656,7 +5208,7 @@ func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFacts.ProtoReflect.Descriptor instead.
 func (*WorkerFacts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WorkerFacts) GetWorkerId() string {
@@ -5740,7 +5292,7 @@ type HeartbeatRequest struct {
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5752,7 +5304,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5765,7 +5317,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *HeartbeatRequest) GetJobs() map[string]*HeartbeatJobUpdate {
@@ -5817,7 +5369,7 @@ type HeartbeatJobResponse struct {
 
 func (x *HeartbeatJobResponse) Reset() {
 	*x = HeartbeatJobResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5829,7 +5381,7 @@ func (x *HeartbeatJobResponse) String() string {
 func (*HeartbeatJobResponse) ProtoMessage() {}
 
 func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5842,7 +5394,7 @@ func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *HeartbeatJobResponse) GetStatus() string {
@@ -5904,7 +5456,7 @@ type HeartbeatResponse struct {
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5916,7 +5468,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5929,7 +5481,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *HeartbeatResponse) GetJobs() map[string]*HeartbeatJobResponse {
@@ -5973,7 +5525,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[44]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5985,7 +5537,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[44]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5998,7 +5550,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{44}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SubscribeRequest) GetQueues() []string {
@@ -6075,7 +5627,7 @@ type SubscribeEvent struct {
 
 func (x *SubscribeEvent) Reset() {
 	*x = SubscribeEvent{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[45]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6087,7 +5639,7 @@ func (x *SubscribeEvent) String() string {
 func (*SubscribeEvent) ProtoMessage() {}
 
 func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[45]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6100,7 +5652,7 @@ func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeEvent.ProtoReflect.Descriptor instead.
 func (*SubscribeEvent) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{45}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SubscribeEvent) GetSeq() uint64 {
@@ -6189,7 +5741,7 @@ type GetServerInfoRequest struct {
 
 func (x *GetServerInfoRequest) Reset() {
 	*x = GetServerInfoRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6201,7 +5753,7 @@ func (x *GetServerInfoRequest) String() string {
 func (*GetServerInfoRequest) ProtoMessage() {}
 
 func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6214,7 +5766,7 @@ func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{46}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{45}
 }
 
 // A server's version and limits.
@@ -6239,7 +5791,7 @@ type GetServerInfoResponse struct {
 
 func (x *GetServerInfoResponse) Reset() {
 	*x = GetServerInfoResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6251,7 +5803,7 @@ func (x *GetServerInfoResponse) String() string {
 func (*GetServerInfoResponse) ProtoMessage() {}
 
 func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6264,7 +5816,7 @@ func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoResponse.ProtoReflect.Descriptor instead.
 func (*GetServerInfoResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{47}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GetServerInfoResponse) GetServerVersion() string {
@@ -6319,7 +5871,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6331,7 +5883,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6344,7 +5896,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{48}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ErrorDetail) GetReason() string {
@@ -6381,7 +5933,7 @@ type JobBatch struct {
 
 func (x *JobBatch) Reset() {
 	*x = JobBatch{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[49]
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6393,7 +5945,7 @@ func (x *JobBatch) String() string {
 func (*JobBatch) ProtoMessage() {}
 
 func (x *JobBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[49]
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6406,7 +5958,7 @@ func (x *JobBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBatch.ProtoReflect.Descriptor instead.
 func (*JobBatch) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{49}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *JobBatch) GetId() string {
@@ -6442,7 +5994,7 @@ type BatchCounts struct {
 
 func (x *BatchCounts) Reset() {
 	*x = BatchCounts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[50]
+	mi := &file_corvo_v1_worker_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6454,7 +6006,7 @@ func (x *BatchCounts) String() string {
 func (*BatchCounts) ProtoMessage() {}
 
 func (x *BatchCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[50]
+	mi := &file_corvo_v1_worker_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6467,7 +6019,7 @@ func (x *BatchCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchCounts.ProtoReflect.Descriptor instead.
 func (*BatchCounts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{50}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *BatchCounts) GetTotal() uint32 {
@@ -6535,45 +6087,48 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05queue\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x05queue\x121\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\x0e\x8a\xb5\x18\n" +
 	"\b\x018\x01\xc8\x01\x01\xe8\x02\x01R\vpayloadJson\x12.\n" +
-	"\aoptions\x18d \x01(\v2\x14.corvo.v1.JobOptionsR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"\x95\a\n" +
+	"\aoptions\x18d \x01(\v2\x14.corvo.v1.JobOptionsR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"\x80\b\n" +
 	"\n" +
-	"JobOptions\x12+\n" +
-	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12`\n" +
-	"\bpriority\x18d \x01(\tBD\x8a\xb5\x18@\x8a\x01\bcritical\x8a\x01\x04high\x8a\x01\x06normal\x8a\x01\x03low\x8a\x01\x013\x8a\x01\x014\x8a\x01\x015\x8a\x01\x016\x8a\x01\x017\x8a\x01\x018\x8a\x01\x019\xf0\x02\x01R\bpriority\x12B\n" +
-	"\vmax_retries\x18g \x01(\x05B\x1c\x8a\xb5\x18\x18y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +
-	"maxRetries\x88\x01\x01\x12v\n" +
-	"\rretry_backoff\x18h \x01(\tBQ\x8a\xb5\x18M\x8a\x01\vexponential\x8a\x01\x06linear\x8a\x01\x05fixed\x8a\x01\x04none\x8a\x01\vfull_jitter\x8a\x01\fequal_jitter\x8a\x01\x04auto\xf0\x02\x01R\fretryBackoff\x121\n" +
-	"\x10retry_base_delay\x18i \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\x0eretryBaseDelay\x12/\n" +
-	"\x0fretry_max_delay\x18j \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\rretryMaxDelay\x12*\n" +
-	"\fexpire_after\x18l \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\vexpireAfter\x12-\n" +
-	"\ttags_json\x18m \x01(\tB\x10\x8a\xb5\x18\f\b\x01(\x01\xc0\x01\x80\x80\x01\xf0\x02\x01R\btagsJson\x129\n" +
-	"\x0fexpire_after_ms\x18q \x01(\x03B\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00 ^s\x1dBR\rexpireAfterMs\x12@\n" +
-	"\x13retry_base_delay_ms\x18r \x01(\x03B\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00 ^s\x1dBR\x10retryBaseDelayMs\x12>\n" +
-	"\x12retry_max_delay_ms\x18s \x01(\x03B\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00 ^s\x1dBR\x0fretryMaxDelayMs\x125\n" +
-	"\bdelay_ms\x18z \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBR\adelayMs\x12+\n" +
-	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
-	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
-	"time_limitR\vtimeLimitMsB\x0e\n" +
-	"\f_max_retries\"\x96\x12\n" +
+	"JobOptions\x127\n" +
+	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigB\n" +
+	"\x8a\xb5\x18\x06\xe8\x13\x01\xf0\x13\x01R\x05agent\x12i\n" +
+	"\bpriority\x18d \x01(\tBM\x8a\xb5\x18I\x8a\x01\bcritical\x8a\x01\x04high\x8a\x01\x06normal\x8a\x01\x03low\x8a\x01\x013\x8a\x01\x014\x8a\x01\x015\x8a\x01\x016\x8a\x01\x017\x8a\x01\x018\x8a\x01\x019\xf0\x02\x01\xd8\x13\x01\xe8\x13\x01\xf0\x13\x01R\bpriority\x12H\n" +
+	"\vmax_retries\x18g \x01(\x05B\"\x8a\xb5\x18\x1ey\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attempts\xe8\x13\x01\xf0\x13\x01H\x00R\n" +
+	"maxRetries\x88\x01\x01\x12|\n" +
+	"\rretry_backoff\x18h \x01(\tBW\x8a\xb5\x18S\x8a\x01\vexponential\x8a\x01\x06linear\x8a\x01\x05fixed\x8a\x01\x04none\x8a\x01\vfull_jitter\x8a\x01\fequal_jitter\x8a\x01\x04auto\xf0\x02\x01\xe8\x13\x01\xf0\x13\x01R\fretryBackoff\x127\n" +
+	"\x10retry_base_delay\x18i \x01(\tB\r\x8a\xb5\x18\t\x98\x01\x01\xe8\x13\x01\xf0\x13\x01R\x0eretryBaseDelay\x125\n" +
+	"\x0fretry_max_delay\x18j \x01(\tB\r\x8a\xb5\x18\t\x98\x01\x01\xe8\x13\x01\xf0\x13\x01R\rretryMaxDelay\x120\n" +
+	"\fexpire_after\x18l \x01(\tB\r\x8a\xb5\x18\t\x98\x01\x01\xe8\x13\x01\xf0\x13\x01R\vexpireAfter\x123\n" +
+	"\ttags_json\x18m \x01(\tB\x16\x8a\xb5\x18\x12\b\x01(\x01\xc0\x01\x80\x80\x01\xf0\x02\x01\xd8\x13\x01\xf0\x13\x01R\btagsJson\x12?\n" +
+	"\x0fexpire_after_ms\x18q \x01(\x03B\x17\x8a\xb5\x18\x132\x02msy\x00\x00\x00 ^s\x1dB\xe8\x13\x01\xf0\x13\x01R\rexpireAfterMs\x12F\n" +
+	"\x13retry_base_delay_ms\x18r \x01(\x03B\x17\x8a\xb5\x18\x132\x02msy\x00\x00\x00 ^s\x1dB\xe8\x13\x01\xf0\x13\x01R\x10retryBaseDelayMs\x12D\n" +
+	"\x12retry_max_delay_ms\x18s \x01(\x03B\x17\x8a\xb5\x18\x132\x02msy\x00\x00\x00 ^s\x1dB\xe8\x13\x01\xf0\x13\x01R\x0fretryMaxDelayMs\x12@\n" +
+	"\bdelay_ms\x18z \x01(\x03B%\x8a\xb5\x18!2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dB\xaa\x02\x05delay\xf0\x13\x01R\adelayMs\x124\n" +
+	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x0f\x8a\xb5\x18\vP\x01\xd8\x13\x01\xe8\x13\x01\xf0\x13\x01R\x04flow\x12X\n" +
+	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B3\x8a\xb5\x18/2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
+	"time_limit\xd8\x13\x01\xe0\x13\x01\xe8\x13\x01\xf0\x13\x01R\vtimeLimitMsB\x0e\n" +
+	"\f_max_retries\"\x8b\x13\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12.\n" +
-	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12+\n" +
-	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12]\n" +
-	"\bpriority\x18d \x01(\tBA\x8a\xb5\x18=\x8a\x01\bcritical\x8a\x01\x04high\x8a\x01\x06normal\x8a\x01\x03low\x8a\x01\x013\x8a\x01\x014\x8a\x01\x015\x8a\x01\x016\x8a\x01\x017\x8a\x01\x018\x8a\x01\x019R\bpriority\x12&\n" +
+	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x127\n" +
+	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigB\n" +
+	"\x8a\xb5\x18\x06\xe8\x13\x01\xf0\x13\x01R\x05agent\x12f\n" +
+	"\bpriority\x18d \x01(\tBJ\x8a\xb5\x18F\x8a\x01\bcritical\x8a\x01\x04high\x8a\x01\x06normal\x8a\x01\x03low\x8a\x01\x013\x8a\x01\x014\x8a\x01\x015\x8a\x01\x016\x8a\x01\x017\x8a\x01\x018\x8a\x01\x019\xd8\x13\x01\xe8\x13\x01\xf0\x13\x01R\bpriority\x12)\n" +
 	"\n" +
-	"unique_key\x18e \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x122\n" +
-	"\runique_period\x18f \x01(\x03B\r\x8a\xb5\x18\ty\x00\x00\x00\x00P(~AR\funiquePeriod\x12B\n" +
-	"\vmax_retries\x18g \x01(\x05B\x1c\x8a\xb5\x18\x18y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +
-	"maxRetries\x88\x01\x01\x12v\n" +
-	"\rretry_backoff\x18h \x01(\tBQ\x8a\xb5\x18M\x8a\x01\vexponential\x8a\x01\x06linear\x8a\x01\x05fixed\x8a\x01\x04none\x8a\x01\vfull_jitter\x8a\x01\fequal_jitter\x8a\x01\x04auto\xf0\x02\x01R\fretryBackoff\x121\n" +
-	"\x10retry_base_delay\x18i \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\x0eretryBaseDelay\x12/\n" +
-	"\x0fretry_max_delay\x18j \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\rretryMaxDelay\x12=\n" +
-	"\fscheduled_at\x18k \x01(\v2\x1a.google.protobuf.TimestampR\vscheduledAt\x12*\n" +
-	"\fexpire_after\x18l \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\vexpireAfter\x12-\n" +
-	"\ttags_json\x18m \x01(\tB\x10\x8a\xb5\x18\f\b\x01(\x01\xc0\x01\x80\x80\x01\xf0\x02\x01R\btagsJson\x12&\n" +
+	"unique_key\x18e \x01(\tB\n" +
+	"\x8a\xb5\x18\x06`\xff\x01\xd8\x13\x01R\tuniqueKey\x122\n" +
+	"\runique_period\x18f \x01(\x03B\r\x8a\xb5\x18\ty\x00\x00\x00\x00P(~AR\funiquePeriod\x12H\n" +
+	"\vmax_retries\x18g \x01(\x05B\"\x8a\xb5\x18\x1ey\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attempts\xe8\x13\x01\xf0\x13\x01H\x00R\n" +
+	"maxRetries\x88\x01\x01\x12|\n" +
+	"\rretry_backoff\x18h \x01(\tBW\x8a\xb5\x18S\x8a\x01\vexponential\x8a\x01\x06linear\x8a\x01\x05fixed\x8a\x01\x04none\x8a\x01\vfull_jitter\x8a\x01\fequal_jitter\x8a\x01\x04auto\xf0\x02\x01\xe8\x13\x01\xf0\x13\x01R\fretryBackoff\x127\n" +
+	"\x10retry_base_delay\x18i \x01(\tB\r\x8a\xb5\x18\t\x98\x01\x01\xe8\x13\x01\xf0\x13\x01R\x0eretryBaseDelay\x125\n" +
+	"\x0fretry_max_delay\x18j \x01(\tB\r\x8a\xb5\x18\t\x98\x01\x01\xe8\x13\x01\xf0\x13\x01R\rretryMaxDelay\x12=\n" +
+	"\fscheduled_at\x18k \x01(\v2\x1a.google.protobuf.TimestampR\vscheduledAt\x120\n" +
+	"\fexpire_after\x18l \x01(\tB\r\x8a\xb5\x18\t\x98\x01\x01\xe8\x13\x01\xf0\x13\x01R\vexpireAfter\x123\n" +
+	"\ttags_json\x18m \x01(\tB\x16\x8a\xb5\x18\x12\b\x01(\x01\xc0\x01\x80\x80\x01\xf0\x02\x01\xd8\x13\x01\xf0\x13\x01R\btagsJson\x12&\n" +
 	"\n" +
-	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12)\n" +
-	"\vtraceparent\x18\x80\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\vtraceparent\x12(\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12,\n" +
+	"\vtraceparent\x18\x80\x01 \x01(\tB\t\x8a\xb5\x18\x05`@\xd8\x13\x01R\vtraceparent\x12(\n" +
 	"\vschedule_id\x18\x81\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\n" +
 	"scheduleId\x125\n" +
 	"\x10schedule_slot_ms\x18\x82\x01 \x01(\x04B\n" +
@@ -6581,19 +6136,19 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x12<\n" +
 	"\vcallback_of\x18\xb0\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\n" +
 	"callbackOf\x124\n" +
-	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12&\n" +
+	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12)\n" +
 	"\n" +
-	"stable_key\x18\xb2\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tstableKey\x12/\n" +
-	"\rcodeq_command\x18\xb3\x01 \x01(\tB\t\x8a\xb5\x18\x05 \x01`\x80\bR\fcodeqCommand\x12@\n" +
-	"\x11codeq_trace_state\x18\xb4\x01 \x01(\tB\x13\x8a\xb5\x18\x0f\x12\n" +
-	"tracestate`\x80\bR\x0fcodeqTraceState\x125\n" +
+	"stable_key\x18\xb2\x01 \x01(\tB\t\x8a\xb5\x18\x05 \x01\xd8\x13\x01R\tstableKey\x12/\n" +
+	"\rcodeq_command\x18\xb3\x01 \x01(\tB\t\x8a\xb5\x18\x05 \x01`\x80\bR\fcodeqCommand\x12C\n" +
+	"\x11codeq_trace_state\x18\xb4\x01 \x01(\tB\x16\x8a\xb5\x18\x12\x12\n" +
+	"tracestate`\x80\b\xd8\x13\x01R\x0fcodeqTraceState\x125\n" +
 	"\x12codeq_max_attempts\x18\xb5\x01 \x01(\rB\x06\x8a\xb5\x18\x02 \x01R\x10codeqMaxAttempts\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x122\n" +
 	"\x0fcheckpoint_json\x18o \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xb8\r\x01R\x0echeckpointJson\x12%\n" +
-	"\tparent_id\x18p \x01(\tB\b\x8a\xb5\x18\x04@\b`@R\bparentId\x129\n" +
-	"\x0fexpire_after_ms\x18q \x01(\x03B\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00 ^s\x1dBR\rexpireAfterMs\x12@\n" +
-	"\x13retry_base_delay_ms\x18r \x01(\x03B\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00 ^s\x1dBR\x10retryBaseDelayMs\x12>\n" +
-	"\x12retry_max_delay_ms\x18s \x01(\x03B\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00 ^s\x1dBR\x0fretryMaxDelayMs\x12%\n" +
+	"\tparent_id\x18p \x01(\tB\b\x8a\xb5\x18\x04@\b`@R\bparentId\x12?\n" +
+	"\x0fexpire_after_ms\x18q \x01(\x03B\x17\x8a\xb5\x18\x132\x02msy\x00\x00\x00 ^s\x1dB\xe8\x13\x01\xf0\x13\x01R\rexpireAfterMs\x12F\n" +
+	"\x13retry_base_delay_ms\x18r \x01(\x03B\x17\x8a\xb5\x18\x132\x02msy\x00\x00\x00 ^s\x1dB\xe8\x13\x01\xf0\x13\x01R\x10retryBaseDelayMs\x12D\n" +
+	"\x12retry_max_delay_ms\x18s \x01(\x03B\x17\x8a\xb5\x18\x132\x02msy\x00\x00\x00 ^s\x1dB\xe8\x13\x01\xf0\x13\x01R\x0fretryMaxDelayMs\x12%\n" +
 	"\x05chain\x18t \x01(\v2\x0f.corvo.v1.ChainR\x05chain\x12#\n" +
 	"\bchain_id\x18u \x01(\tB\b\x8a\xb5\x18\x04@\a`@R\achainId\x12\"\n" +
 	"\n" +
@@ -6601,17 +6156,15 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x11chain_config_json\x18w \x01(\tB\x0f\x8a\xb5\x18\v\b\x01(\x01@\x05\xc0\x01\x80\x80\x10R\x0fchainConfigJson\x12.\n" +
 	"\n" +
 	"depends_on\x18x \x03(\tB\x0f\x8a\xb5\x18\v@\bh\xe8\a\xa2\x01\x03\x98\x01\x05R\tdependsOn\x12#\n" +
-	"\bbatch_id\x18y \x01(\tB\b\x8a\xb5\x18\x04@\x04`@R\abatchId\x12=\n" +
-	"\bdelay_ms\x18z \x01(\x03B\"\x8a\xb5\x18\x1e2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dB\xaa\x02\x05delayR\adelayMs\x124\n" +
-	"\x0fidempotency_key\x18\x83\x01 \x01(\tB\n" +
-	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\x0eidempotencyKey\x12.\n" +
-	"\fcallback_url\x18\x84\x01 \x01(\tB\n" +
-	"\x8a\xb5\x18\x06`\x80\x10\x98\x01\x04R\vcallbackUrl\x12!\n" +
+	"\bbatch_id\x18y \x01(\tB\b\x8a\xb5\x18\x04@\x04`@R\abatchId\x12@\n" +
+	"\bdelay_ms\x18z \x01(\x03B%\x8a\xb5\x18!2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dB\xaa\x02\x05delay\xf0\x13\x01R\adelayMs\x127\n" +
+	"\x0fidempotency_key\x18\x83\x01 \x01(\tB\r\x8a\xb5\x18\t`\xff\x01\xe8\x01\x01\xd8\x13\x01R\x0eidempotencyKey\x121\n" +
+	"\fcallback_url\x18\x84\x01 \x01(\tB\r\x8a\xb5\x18\t`\x80\x10\x98\x01\x04\xe8\x13\x01R\vcallbackUrl\x12!\n" +
 	"\acreator\x18\x91\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\acreator\x12?\n" +
-	"\x1bignore_missing_dependencies\x18\x89\x01 \x01(\bR\x19ignoreMissingDependencies\x12+\n" +
-	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
-	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
-	"time_limitR\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
+	"\x1bignore_missing_dependencies\x18\x89\x01 \x01(\bR\x19ignoreMissingDependencies\x124\n" +
+	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x0f\x8a\xb5\x18\vP\x01\xd8\x13\x01\xe8\x13\x01\xf0\x13\x01R\x04flow\x12X\n" +
+	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B3\x8a\xb5\x18/2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
+	"time_limit\xd8\x13\x01\xe0\x13\x01\xe8\x13\x01\xf0\x13\x01R\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
 	"\f_max_retriesB\r\n" +
 	"\v_chain_step\"\x93\x02\n" +
 	"\x0fEnqueueResponse\x12\x1d\n" +
@@ -6673,7 +6226,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12:\n" +
 	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x00R\vstopGraceMs\x88\x01\x01\x12@\n" +
 	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\x10\n" +
-	"\x0e_stop_grace_ms\"\xf9\a\n" +
+	"\x0e_stop_grace_ms\"\xae\b\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
@@ -6706,7 +6259,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\aretried\x18\x9a\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\aretried\x12,\n" +
 	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing\x12\x1e\n" +
 	"\n" +
-	"stable_key\x18\x9b\x01 \x01(\tR\tstableKey:\x06\x9a\xb5\x18\x02\b\x01\"\x91\x05\n" +
+	"stable_key\x18\x9b\x01 \x01(\tR\tstableKey\x123\n" +
+	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"\x91\x05\n" +
 	"\x11FetchBatchRequest\x12&\n" +
 	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
@@ -6723,7 +6277,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x01R\vstopGraceMs\x88\x01\x01\x12@\n" +
 	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x10\n" +
-	"\x0e_stop_grace_ms\"\xf9\a\n" +
+	"\x0e_stop_grace_ms\"\xae\b\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12+\n" +
@@ -6755,7 +6309,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\aretried\x18\x9a\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\aretried\x12,\n" +
 	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing\x12\x1e\n" +
 	"\n" +
-	"stable_key\x18\x9b\x01 \x01(\tR\tstableKey:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
+	"stable_key\x18\x9b\x01 \x01(\tR\tstableKey\x123\n" +
+	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x12FetchBatchResponse\x123\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x17.corvo.v1.FetchBatchJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs:\x06\x9a\xb5\x18\x02\b\x01\"\xab\x02\n" +
 	"\vUsageReport\x12!\n" +
@@ -6828,7 +6383,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"r\n" +
 	"\x10AckBatchResponse\x12\x1c\n" +
 	"\x05acked\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05acked\x128\n" +
-	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x9b\x06\n" +
+	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x95\x06\n" +
 	"\x16LifecycleStreamRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12\x16\n" +
@@ -6838,8 +6393,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x0elease_duration\x18\x05 \x01(\x05B\a\x8a\xb5\x18\x032\x01sR\rleaseDuration\x12\x1f\n" +
 	"\vfetch_count\x18\x06 \x01(\x05R\n" +
 	"fetchCount\x12*\n" +
-	"\x04acks\x18\a \x03(\v2\x16.corvo.v1.AckBatchItemR\x04acks\x12:\n" +
-	"\benqueues\x18\b \x03(\v2\x1e.corvo.v1.LifecycleEnqueueItemR\benqueues\x12!\n" +
+	"\x04acks\x18\a \x03(\v2\x16.corvo.v1.AckBatchItemR\x04acks\x124\n" +
+	"\benqueues\x18\b \x03(\v2\x18.corvo.v1.EnqueueRequestR\benqueues\x12!\n" +
 	"\await_ms\x18d \x01(\rB\b\x8a\xb5\x18\x042\x02msR\x06waitMs\x12\"\n" +
 	"\n" +
 	"free_slots\x18e \x01(\rH\x00R\tfreeSlots\x88\x01\x01\x12\"\n" +
@@ -6871,64 +6426,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x0fretry_max_delay\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\rretryMaxDelay\x12K\n" +
 	"\rtime_limit_ms\x18\x05 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
-	"\f_max_retries\"\x84\x0f\n" +
-	"\x14LifecycleEnqueueItem\x12\x14\n" +
-	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
-	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
-	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12\x1a\n" +
-	"\bpriority\x18d \x01(\tR\bpriority\x12\x1d\n" +
-	"\n" +
-	"unique_key\x18e \x01(\tR\tuniqueKey\x12#\n" +
-	"\runique_period\x18f \x01(\x03R\funiquePeriod\x12$\n" +
-	"\vmax_retries\x18g \x01(\x05H\x00R\n" +
-	"maxRetries\x88\x01\x01\x12#\n" +
-	"\rretry_backoff\x18h \x01(\tR\fretryBackoff\x12(\n" +
-	"\x10retry_base_delay\x18i \x01(\tR\x0eretryBaseDelay\x12&\n" +
-	"\x0fretry_max_delay\x18j \x01(\tR\rretryMaxDelay\x12=\n" +
-	"\fscheduled_at\x18k \x01(\v2\x1a.google.protobuf.TimestampR\vscheduledAt\x12!\n" +
-	"\fexpire_after\x18l \x01(\tR\vexpireAfter\x12#\n" +
-	"\ttags_json\x18m \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\btagsJson\x12&\n" +
-	"\n" +
-	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12/\n" +
-	"\x0fcheckpoint_json\x18o \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x0echeckpointJson\x12#\n" +
-	"\tparent_id\x18p \x01(\tB\x06\x8a\xb5\x18\x02@\bR\bparentId\x120\n" +
-	"\x0fexpire_after_ms\x18q \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\rexpireAfterMs\x127\n" +
-	"\x13retry_base_delay_ms\x18r \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\x10retryBaseDelayMs\x125\n" +
-	"\x12retry_max_delay_ms\x18s \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\x0fretryMaxDelayMs\x12!\n" +
-	"\vtraceparent\x18\x80\x01 \x01(\tR\vtraceparent\x12(\n" +
-	"\vschedule_id\x18\x81\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\n" +
-	"scheduleId\x125\n" +
-	"\x10schedule_slot_ms\x18\x82\x01 \x01(\x04B\n" +
-	"\x8a\xb5\x18\x06 \x012\x02msR\x0escheduleSlotMs\x12,\n" +
-	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x12<\n" +
-	"\vcallback_of\x18\xb0\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\n" +
-	"callbackOf\x124\n" +
-	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12&\n" +
-	"\n" +
-	"stable_key\x18\xb2\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tstableKey\x12,\n" +
-	"\rcodeq_command\x18\xb3\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fcodeqCommand\x12=\n" +
-	"\x11codeq_trace_state\x18\xb4\x01 \x01(\tB\x10\x8a\xb5\x18\f\x12\n" +
-	"tracestateR\x0fcodeqTraceState\x125\n" +
-	"\x12codeq_max_attempts\x18\xb5\x01 \x01(\rB\x06\x8a\xb5\x18\x02 \x01R\x10codeqMaxAttempts\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12%\n" +
-	"\x05chain\x18t \x01(\v2\x0f.corvo.v1.ChainR\x05chain\x12!\n" +
-	"\bchain_id\x18u \x01(\tB\x06\x8a\xb5\x18\x02@\aR\achainId\x12\"\n" +
-	"\n" +
-	"chain_step\x18v \x01(\x05H\x01R\tchainStep\x88\x01\x01\x126\n" +
-	"\x11chain_config_json\x18w \x01(\tB\n" +
-	"\x8a\xb5\x18\x06\b\x01(\x01@\x05R\x0fchainConfigJson\x12%\n" +
-	"\n" +
-	"depends_on\x18x \x03(\tB\x06\x8a\xb5\x18\x02@\bR\tdependsOn\x12!\n" +
-	"\bbatch_id\x18y \x01(\tB\x06\x8a\xb5\x18\x02@\x04R\abatchId\x12#\n" +
-	"\bdelay_ms\x18z \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\adelayMs\x12(\n" +
-	"\x0fidempotency_key\x18\x83\x01 \x01(\tR\x0eidempotencyKey\x12\"\n" +
-	"\fcallback_url\x18\x84\x01 \x01(\tR\vcallbackUrl\x12\x19\n" +
-	"\acreator\x18\x91\x01 \x01(\tR\acreator\x12?\n" +
-	"\x1bignore_missing_dependencies\x18\x89\x01 \x01(\bR\x19ignoreMissingDependencies\x12+\n" +
-	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12-\n" +
-	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
-	"\f_max_retriesB\r\n" +
-	"\v_chain_step\"\xc1\x05\n" +
+	"\f_max_retries\"\xc1\x05\n" +
 	"\x17LifecycleStreamResponse\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12+\n" +
@@ -7200,7 +6698,7 @@ func file_corvo_v1_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
+var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_corvo_v1_worker_proto_goTypes = []any{
 	(EnqueueOutcome)(0),             // 0: corvo.v1.EnqueueOutcome
 	(AckOutcome)(0),                 // 1: corvo.v1.AckOutcome
@@ -7235,33 +6733,32 @@ var file_corvo_v1_worker_proto_goTypes = []any{
 	(*QueueSet)(nil),                // 30: corvo.v1.QueueSet
 	(*QueueSelector)(nil),           // 31: corvo.v1.QueueSelector
 	(*JobDefaults)(nil),             // 32: corvo.v1.JobDefaults
-	(*LifecycleEnqueueItem)(nil),    // 33: corvo.v1.LifecycleEnqueueItem
-	(*LifecycleStreamResponse)(nil), // 34: corvo.v1.LifecycleStreamResponse
-	(*FrameError)(nil),              // 35: corvo.v1.FrameError
-	(*Undoing)(nil),                 // 36: corvo.v1.Undoing
-	(*FailRequest)(nil),             // 37: corvo.v1.FailRequest
-	(*FailResponse)(nil),            // 38: corvo.v1.FailResponse
-	(*CommitRequest)(nil),           // 39: corvo.v1.CommitRequest
-	(*CommitResponse)(nil),          // 40: corvo.v1.CommitResponse
-	(*ReleaseRequest)(nil),          // 41: corvo.v1.ReleaseRequest
-	(*ReleaseResponse)(nil),         // 42: corvo.v1.ReleaseResponse
-	(*HeartbeatJobUpdate)(nil),      // 43: corvo.v1.HeartbeatJobUpdate
-	(*WorkerFacts)(nil),             // 44: corvo.v1.WorkerFacts
-	(*HeartbeatRequest)(nil),        // 45: corvo.v1.HeartbeatRequest
-	(*HeartbeatJobResponse)(nil),    // 46: corvo.v1.HeartbeatJobResponse
-	(*HeartbeatResponse)(nil),       // 47: corvo.v1.HeartbeatResponse
-	(*SubscribeRequest)(nil),        // 48: corvo.v1.SubscribeRequest
-	(*SubscribeEvent)(nil),          // 49: corvo.v1.SubscribeEvent
-	(*GetServerInfoRequest)(nil),    // 50: corvo.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),   // 51: corvo.v1.GetServerInfoResponse
-	(*ErrorDetail)(nil),             // 52: corvo.v1.ErrorDetail
-	(*JobBatch)(nil),                // 53: corvo.v1.JobBatch
-	(*BatchCounts)(nil),             // 54: corvo.v1.BatchCounts
-	nil,                             // 55: corvo.v1.HeartbeatRequest.JobsEntry
-	nil,                             // 56: corvo.v1.HeartbeatResponse.JobsEntry
-	(*Flow)(nil),                    // 57: corvo.v1.Flow
-	(*timestamppb.Timestamp)(nil),   // 58: google.protobuf.Timestamp
-	(*LimitReport)(nil),             // 59: corvo.v1.LimitReport
+	(*LifecycleStreamResponse)(nil), // 33: corvo.v1.LifecycleStreamResponse
+	(*FrameError)(nil),              // 34: corvo.v1.FrameError
+	(*Undoing)(nil),                 // 35: corvo.v1.Undoing
+	(*FailRequest)(nil),             // 36: corvo.v1.FailRequest
+	(*FailResponse)(nil),            // 37: corvo.v1.FailResponse
+	(*CommitRequest)(nil),           // 38: corvo.v1.CommitRequest
+	(*CommitResponse)(nil),          // 39: corvo.v1.CommitResponse
+	(*ReleaseRequest)(nil),          // 40: corvo.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),         // 41: corvo.v1.ReleaseResponse
+	(*HeartbeatJobUpdate)(nil),      // 42: corvo.v1.HeartbeatJobUpdate
+	(*WorkerFacts)(nil),             // 43: corvo.v1.WorkerFacts
+	(*HeartbeatRequest)(nil),        // 44: corvo.v1.HeartbeatRequest
+	(*HeartbeatJobResponse)(nil),    // 45: corvo.v1.HeartbeatJobResponse
+	(*HeartbeatResponse)(nil),       // 46: corvo.v1.HeartbeatResponse
+	(*SubscribeRequest)(nil),        // 47: corvo.v1.SubscribeRequest
+	(*SubscribeEvent)(nil),          // 48: corvo.v1.SubscribeEvent
+	(*GetServerInfoRequest)(nil),    // 49: corvo.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),   // 50: corvo.v1.GetServerInfoResponse
+	(*ErrorDetail)(nil),             // 51: corvo.v1.ErrorDetail
+	(*JobBatch)(nil),                // 52: corvo.v1.JobBatch
+	(*BatchCounts)(nil),             // 53: corvo.v1.BatchCounts
+	nil,                             // 54: corvo.v1.HeartbeatRequest.JobsEntry
+	nil,                             // 55: corvo.v1.HeartbeatResponse.JobsEntry
+	(*Flow)(nil),                    // 56: corvo.v1.Flow
+	(*timestamppb.Timestamp)(nil),   // 57: google.protobuf.Timestamp
+	(*LimitReport)(nil),             // 58: corvo.v1.LimitReport
 }
 var file_corvo_v1_worker_proto_depIdxs = []int32{
 	7,  // 0: corvo.v1.Chain.steps:type_name -> corvo.v1.ChainStep
@@ -7269,108 +6766,105 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	7,  // 2: corvo.v1.Chain.on_exit:type_name -> corvo.v1.ChainStep
 	8,  // 3: corvo.v1.ChainStep.options:type_name -> corvo.v1.JobOptions
 	4,  // 4: corvo.v1.JobOptions.agent:type_name -> corvo.v1.AgentConfig
-	57, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
+	56, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
 	4,  // 6: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
-	58, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	53, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
+	57, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	52, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
 	6,  // 9: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
-	57, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
+	56, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
 	14, // 11: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
 	9,  // 12: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
 	12, // 13: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
 	8,  // 14: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
 	14, // 15: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
 	0,  // 16: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	58, // 17: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	57, // 17: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
 	32, // 18: corvo.v1.FetchRequest.job_defaults:type_name -> corvo.v1.JobDefaults
 	5,  // 19: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
-	57, // 20: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
-	53, // 21: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
-	36, // 22: corvo.v1.FetchResponse.undoing:type_name -> corvo.v1.Undoing
-	32, // 23: corvo.v1.FetchBatchRequest.job_defaults:type_name -> corvo.v1.JobDefaults
-	5,  // 24: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
-	57, // 25: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
-	53, // 26: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
-	36, // 27: corvo.v1.FetchBatchJob.undoing:type_name -> corvo.v1.Undoing
-	20, // 28: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	22, // 29: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
-	24, // 30: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
-	59, // 31: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
-	22, // 32: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
-	24, // 33: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
-	59, // 34: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
-	26, // 35: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
-	1,  // 36: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	26, // 37: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
-	33, // 38: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
-	30, // 39: corvo.v1.LifecycleStreamRequest.queue_set:type_name -> corvo.v1.QueueSet
-	32, // 40: corvo.v1.LifecycleStreamRequest.job_defaults:type_name -> corvo.v1.JobDefaults
-	31, // 41: corvo.v1.QueueSet.selectors:type_name -> corvo.v1.QueueSelector
-	32, // 42: corvo.v1.QueueSelector.job_defaults:type_name -> corvo.v1.JobDefaults
-	4,  // 43: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
-	58, // 44: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
-	53, // 45: corvo.v1.LifecycleEnqueueItem.callback_of:type_name -> corvo.v1.JobBatch
-	6,  // 46: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
-	57, // 47: corvo.v1.LifecycleEnqueueItem.flow:type_name -> corvo.v1.Flow
-	20, // 48: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	1,  // 49: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	0,  // 50: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
-	35, // 51: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
-	35, // 52: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
-	35, // 53: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
-	35, // 54: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
-	59, // 55: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
-	2,  // 56: corvo.v1.FailRequest.reason:type_name -> corvo.v1.FailureReason
-	58, // 57: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
-	22, // 58: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
-	9,  // 59: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	59, // 60: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
-	0,  // 61: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	59, // 62: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
-	24, // 63: corvo.v1.ReleaseRequest.artifacts:type_name -> corvo.v1.JobArtifact
-	22, // 64: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
-	55, // 65: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
-	44, // 66: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
-	58, // 67: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	3,  // 68: corvo.v1.HeartbeatJobResponse.stop:type_name -> corvo.v1.StopCause
-	56, // 69: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
-	58, // 70: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	54, // 71: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
-	43, // 72: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
-	46, // 73: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
-	9,  // 74: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
-	11, // 75: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
-	15, // 76: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
-	17, // 77: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
-	19, // 78: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
-	23, // 79: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
-	27, // 80: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
-	37, // 81: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
-	39, // 82: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
-	41, // 83: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
-	45, // 84: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
-	29, // 85: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
-	48, // 86: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
-	50, // 87: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
-	10, // 88: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
-	13, // 89: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
-	16, // 90: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
-	18, // 91: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
-	21, // 92: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
-	25, // 93: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
-	28, // 94: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
-	38, // 95: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
-	40, // 96: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
-	42, // 97: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
-	47, // 98: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
-	34, // 99: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
-	49, // 100: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
-	51, // 101: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
-	88, // [88:102] is the sub-list for method output_type
-	74, // [74:88] is the sub-list for method input_type
-	74, // [74:74] is the sub-list for extension type_name
-	74, // [74:74] is the sub-list for extension extendee
-	0,  // [0:74] is the sub-list for field type_name
+	56, // 20: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
+	52, // 21: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
+	35, // 22: corvo.v1.FetchResponse.undoing:type_name -> corvo.v1.Undoing
+	9,  // 23: corvo.v1.FetchResponse.options:type_name -> corvo.v1.EnqueueRequest
+	32, // 24: corvo.v1.FetchBatchRequest.job_defaults:type_name -> corvo.v1.JobDefaults
+	5,  // 25: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
+	56, // 26: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
+	52, // 27: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
+	35, // 28: corvo.v1.FetchBatchJob.undoing:type_name -> corvo.v1.Undoing
+	9,  // 29: corvo.v1.FetchBatchJob.options:type_name -> corvo.v1.EnqueueRequest
+	20, // 30: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	22, // 31: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
+	24, // 32: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
+	58, // 33: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
+	22, // 34: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
+	24, // 35: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
+	58, // 36: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
+	26, // 37: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
+	1,  // 38: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	26, // 39: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
+	9,  // 40: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.EnqueueRequest
+	30, // 41: corvo.v1.LifecycleStreamRequest.queue_set:type_name -> corvo.v1.QueueSet
+	32, // 42: corvo.v1.LifecycleStreamRequest.job_defaults:type_name -> corvo.v1.JobDefaults
+	31, // 43: corvo.v1.QueueSet.selectors:type_name -> corvo.v1.QueueSelector
+	32, // 44: corvo.v1.QueueSelector.job_defaults:type_name -> corvo.v1.JobDefaults
+	20, // 45: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	1,  // 46: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	0,  // 47: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
+	34, // 48: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
+	34, // 49: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
+	34, // 50: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
+	34, // 51: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
+	58, // 52: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
+	2,  // 53: corvo.v1.FailRequest.reason:type_name -> corvo.v1.FailureReason
+	57, // 54: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
+	22, // 55: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
+	9,  // 56: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	58, // 57: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
+	0,  // 58: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	58, // 59: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
+	24, // 60: corvo.v1.ReleaseRequest.artifacts:type_name -> corvo.v1.JobArtifact
+	22, // 61: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
+	54, // 62: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
+	43, // 63: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
+	57, // 64: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	3,  // 65: corvo.v1.HeartbeatJobResponse.stop:type_name -> corvo.v1.StopCause
+	55, // 66: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
+	57, // 67: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	53, // 68: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
+	42, // 69: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
+	45, // 70: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
+	9,  // 71: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
+	11, // 72: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
+	15, // 73: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
+	17, // 74: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
+	19, // 75: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
+	23, // 76: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
+	27, // 77: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
+	36, // 78: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
+	38, // 79: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
+	40, // 80: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
+	44, // 81: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
+	29, // 82: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
+	47, // 83: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
+	49, // 84: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
+	10, // 85: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
+	13, // 86: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
+	16, // 87: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
+	18, // 88: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
+	21, // 89: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
+	25, // 90: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
+	28, // 91: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
+	37, // 92: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
+	39, // 93: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
+	41, // 94: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
+	46, // 95: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
+	33, // 96: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
+	48, // 97: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
+	50, // 98: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
+	85, // [85:99] is the sub-list for method output_type
+	71, // [71:85] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_worker_proto_init() }
@@ -7387,15 +6881,14 @@ func file_corvo_v1_worker_proto_init() {
 	file_corvo_v1_worker_proto_msgTypes[25].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[28].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[29].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[30].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[33].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[32].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_worker_proto_rawDesc), len(file_corvo_v1_worker_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   53,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

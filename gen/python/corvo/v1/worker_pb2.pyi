@@ -368,7 +368,7 @@ class FetchRequest(_message.Message):
     def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
 
 class FetchResponse(_message.Message):
-    __slots__ = ("found", "job_id", "queue", "payload_json", "attempt", "max_retries", "lease_duration", "checkpoint_json", "tags_json", "agent", "fence", "revision_note", "releases", "traceparent", "tracestate", "flow", "time_limit_ms", "steps_cursor", "attempts_before", "idempotency_key", "unique_key", "batch", "due_ms", "retried", "undoing", "stable_key")
+    __slots__ = ("found", "job_id", "queue", "payload_json", "attempt", "max_retries", "lease_duration", "checkpoint_json", "tags_json", "agent", "fence", "revision_note", "releases", "traceparent", "tracestate", "flow", "time_limit_ms", "steps_cursor", "attempts_before", "idempotency_key", "unique_key", "batch", "due_ms", "retried", "undoing", "stable_key", "options")
     FOUND_FIELD_NUMBER: _ClassVar[int]
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
@@ -395,6 +395,7 @@ class FetchResponse(_message.Message):
     RETRIED_FIELD_NUMBER: _ClassVar[int]
     UNDOING_FIELD_NUMBER: _ClassVar[int]
     STABLE_KEY_FIELD_NUMBER: _ClassVar[int]
+    OPTIONS_FIELD_NUMBER: _ClassVar[int]
     found: bool
     job_id: str
     queue: str
@@ -421,7 +422,8 @@ class FetchResponse(_message.Message):
     retried: bool
     undoing: Undoing
     stable_key: str
-    def __init__(self, found: _Optional[bool] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ...) -> None: ...
+    options: EnqueueRequest
+    def __init__(self, found: _Optional[bool] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ..., options: _Optional[_Union[EnqueueRequest, _Mapping]] = ...) -> None: ...
 
 class FetchBatchRequest(_message.Message):
     __slots__ = ("queues", "worker_id", "hostname", "lease_duration", "count", "free_slots", "request_id", "validate_only", "pattern", "stop_grace_ms", "job_defaults")
@@ -450,7 +452,7 @@ class FetchBatchRequest(_message.Message):
     def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., free_slots: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
 
 class FetchBatchJob(_message.Message):
-    __slots__ = ("job_id", "queue", "payload_json", "attempt", "max_retries", "lease_duration", "checkpoint_json", "tags_json", "agent", "fence", "revision_note", "releases", "traceparent", "tracestate", "start_now", "flow", "time_limit_ms", "steps_cursor", "attempts_before", "idempotency_key", "unique_key", "batch", "due_ms", "retried", "undoing", "stable_key")
+    __slots__ = ("job_id", "queue", "payload_json", "attempt", "max_retries", "lease_duration", "checkpoint_json", "tags_json", "agent", "fence", "revision_note", "releases", "traceparent", "tracestate", "start_now", "flow", "time_limit_ms", "steps_cursor", "attempts_before", "idempotency_key", "unique_key", "batch", "due_ms", "retried", "undoing", "stable_key", "options")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
@@ -477,6 +479,7 @@ class FetchBatchJob(_message.Message):
     RETRIED_FIELD_NUMBER: _ClassVar[int]
     UNDOING_FIELD_NUMBER: _ClassVar[int]
     STABLE_KEY_FIELD_NUMBER: _ClassVar[int]
+    OPTIONS_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     queue: str
     payload_json: str
@@ -503,7 +506,8 @@ class FetchBatchJob(_message.Message):
     retried: bool
     undoing: Undoing
     stable_key: str
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ...) -> None: ...
+    options: EnqueueRequest
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ..., options: _Optional[_Union[EnqueueRequest, _Mapping]] = ...) -> None: ...
 
 class FetchBatchResponse(_message.Message):
     __slots__ = ("jobs",)
@@ -663,7 +667,7 @@ class LifecycleStreamRequest(_message.Message):
     lease_duration: int
     fetch_count: int
     acks: _containers.RepeatedCompositeFieldContainer[AckBatchItem]
-    enqueues: _containers.RepeatedCompositeFieldContainer[LifecycleEnqueueItem]
+    enqueues: _containers.RepeatedCompositeFieldContainer[EnqueueRequest]
     wait_ms: int
     free_slots: int
     retry_id: str
@@ -673,7 +677,7 @@ class LifecycleStreamRequest(_message.Message):
     queue_set_id: str
     stop_grace_ms: int
     job_defaults: _containers.RepeatedCompositeFieldContainer[JobDefaults]
-    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[LifecycleEnqueueItem, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ..., cancel_fetch: _Optional[str] = ..., watch_leases: _Optional[int] = ..., queue_set: _Optional[_Union[QueueSet, _Mapping]] = ..., queue_set_id: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
+    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[EnqueueRequest, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ..., cancel_fetch: _Optional[str] = ..., watch_leases: _Optional[int] = ..., queue_set: _Optional[_Union[QueueSet, _Mapping]] = ..., queue_set_id: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
 
 class QueueSet(_message.Message):
     __slots__ = ("selectors", "strict")
@@ -710,96 +714,6 @@ class JobDefaults(_message.Message):
     retry_max_delay: str
     time_limit_ms: int
     def __init__(self, max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
-
-class LifecycleEnqueueItem(_message.Message):
-    __slots__ = ("queue", "payload_json", "agent", "priority", "unique_key", "unique_period", "max_retries", "retry_backoff", "retry_base_delay", "retry_max_delay", "scheduled_at", "expire_after", "tags_json", "request_id", "checkpoint_json", "parent_id", "expire_after_ms", "retry_base_delay_ms", "retry_max_delay_ms", "traceparent", "schedule_id", "schedule_slot_ms", "imported_hold", "callback_of", "idempotency_fixed", "stable_key", "codeq_command", "codeq_trace_state", "codeq_max_attempts", "validate_only", "chain", "chain_id", "chain_step", "chain_config_json", "depends_on", "batch_id", "delay_ms", "idempotency_key", "callback_url", "creator", "ignore_missing_dependencies", "flow", "time_limit_ms")
-    QUEUE_FIELD_NUMBER: _ClassVar[int]
-    PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
-    AGENT_FIELD_NUMBER: _ClassVar[int]
-    PRIORITY_FIELD_NUMBER: _ClassVar[int]
-    UNIQUE_KEY_FIELD_NUMBER: _ClassVar[int]
-    UNIQUE_PERIOD_FIELD_NUMBER: _ClassVar[int]
-    MAX_RETRIES_FIELD_NUMBER: _ClassVar[int]
-    RETRY_BACKOFF_FIELD_NUMBER: _ClassVar[int]
-    RETRY_BASE_DELAY_FIELD_NUMBER: _ClassVar[int]
-    RETRY_MAX_DELAY_FIELD_NUMBER: _ClassVar[int]
-    SCHEDULED_AT_FIELD_NUMBER: _ClassVar[int]
-    EXPIRE_AFTER_FIELD_NUMBER: _ClassVar[int]
-    TAGS_JSON_FIELD_NUMBER: _ClassVar[int]
-    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
-    CHECKPOINT_JSON_FIELD_NUMBER: _ClassVar[int]
-    PARENT_ID_FIELD_NUMBER: _ClassVar[int]
-    EXPIRE_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
-    RETRY_BASE_DELAY_MS_FIELD_NUMBER: _ClassVar[int]
-    RETRY_MAX_DELAY_MS_FIELD_NUMBER: _ClassVar[int]
-    TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
-    SCHEDULE_ID_FIELD_NUMBER: _ClassVar[int]
-    SCHEDULE_SLOT_MS_FIELD_NUMBER: _ClassVar[int]
-    IMPORTED_HOLD_FIELD_NUMBER: _ClassVar[int]
-    CALLBACK_OF_FIELD_NUMBER: _ClassVar[int]
-    IDEMPOTENCY_FIXED_FIELD_NUMBER: _ClassVar[int]
-    STABLE_KEY_FIELD_NUMBER: _ClassVar[int]
-    CODEQ_COMMAND_FIELD_NUMBER: _ClassVar[int]
-    CODEQ_TRACE_STATE_FIELD_NUMBER: _ClassVar[int]
-    CODEQ_MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
-    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
-    CHAIN_FIELD_NUMBER: _ClassVar[int]
-    CHAIN_ID_FIELD_NUMBER: _ClassVar[int]
-    CHAIN_STEP_FIELD_NUMBER: _ClassVar[int]
-    CHAIN_CONFIG_JSON_FIELD_NUMBER: _ClassVar[int]
-    DEPENDS_ON_FIELD_NUMBER: _ClassVar[int]
-    BATCH_ID_FIELD_NUMBER: _ClassVar[int]
-    DELAY_MS_FIELD_NUMBER: _ClassVar[int]
-    IDEMPOTENCY_KEY_FIELD_NUMBER: _ClassVar[int]
-    CALLBACK_URL_FIELD_NUMBER: _ClassVar[int]
-    CREATOR_FIELD_NUMBER: _ClassVar[int]
-    IGNORE_MISSING_DEPENDENCIES_FIELD_NUMBER: _ClassVar[int]
-    FLOW_FIELD_NUMBER: _ClassVar[int]
-    TIME_LIMIT_MS_FIELD_NUMBER: _ClassVar[int]
-    queue: str
-    payload_json: str
-    agent: AgentConfig
-    priority: str
-    unique_key: str
-    unique_period: int
-    max_retries: int
-    retry_backoff: str
-    retry_base_delay: str
-    retry_max_delay: str
-    scheduled_at: _timestamp_pb2.Timestamp
-    expire_after: str
-    tags_json: str
-    request_id: str
-    checkpoint_json: str
-    parent_id: str
-    expire_after_ms: int
-    retry_base_delay_ms: int
-    retry_max_delay_ms: int
-    traceparent: str
-    schedule_id: str
-    schedule_slot_ms: int
-    imported_hold: str
-    callback_of: JobBatch
-    idempotency_fixed: bool
-    stable_key: str
-    codeq_command: str
-    codeq_trace_state: str
-    codeq_max_attempts: int
-    validate_only: bool
-    chain: Chain
-    chain_id: str
-    chain_step: int
-    chain_config_json: str
-    depends_on: _containers.RepeatedScalarFieldContainer[str]
-    batch_id: str
-    delay_ms: int
-    idempotency_key: str
-    callback_url: str
-    creator: str
-    ignore_missing_dependencies: bool
-    flow: _flow_pb2.Flow
-    time_limit_ms: int
-    def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., unique_period: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., request_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., traceparent: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_ms: _Optional[int] = ..., imported_hold: _Optional[str] = ..., callback_of: _Optional[_Union[JobBatch, _Mapping]] = ..., idempotency_fixed: _Optional[bool] = ..., stable_key: _Optional[str] = ..., codeq_command: _Optional[str] = ..., codeq_trace_state: _Optional[str] = ..., codeq_max_attempts: _Optional[int] = ..., validate_only: _Optional[bool] = ..., chain: _Optional[_Union[Chain, _Mapping]] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., depends_on: _Optional[_Iterable[str]] = ..., batch_id: _Optional[str] = ..., delay_ms: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., ignore_missing_dependencies: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
 
 class LifecycleStreamResponse(_message.Message):
     __slots__ = ("request_id", "jobs", "acked", "error", "enqueued_job_ids", "leader_addr", "outcomes", "enqueue_outcomes", "enqueue_errors", "ack_errors", "fetch_error", "frame_error", "log_index", "lease_revision", "queue_set_id")

@@ -1,6 +1,6 @@
 import type { Rules } from "./field-rules.js";
-import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobDefaultsRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepFinishRules, StepStartRules, StepUpdateRules, StepWaitRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
-import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, CommitRequestReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobDefaultsReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
+import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobDefaultsRules, JobOptionsRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepFinishRules, StepStartRules, StepUpdateRules, StepWaitRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
+import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, CommitRequestReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobDefaultsReader, JobOptionsReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
 import { StepFinishReader, StepStartReader, StepUpdateReader, StepWaitReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "./v1/flow_fast.js";
 
@@ -350,45 +350,6 @@ export function checkWorkerFacts<O, V>(r: WorkerFactsReader, c: FieldChecker<O, 
   for (let i = 0; i < r.capabilitiesCount; i++)
   if ((v = c.text(buf, r.capabilitiesStart[i], r.capabilitiesEnd[i], "", WorkerFactsRules.capabilities.items, o)) !== undefined) return c.within(`capabilities[${i}]`, v);
   if (r.versionEnd > r.versionStart && (v = c.text(buf, r.versionStart, r.versionEnd, "version", WorkerFactsRules.version, o)) !== undefined) return v;
-  return undefined;
-}
-
-export function checkLifecycleEnqueueItem<O, V>(r: LifecycleEnqueueItemReader, c: FieldChecker<O, V>, o: O): V | undefined {
-  if (r.hasUnknown) return c.notCanonical;
-  const { buf } = r;
-  let v: V | undefined;
-  if (r.queueEnd > r.queueStart && (v = c.text(buf, r.queueStart, r.queueEnd, "queue", noRules, o)) !== undefined) return v;
-  if (r.payloadJsonEnd > r.payloadJsonStart && (v = c.text(buf, r.payloadJsonStart, r.payloadJsonEnd, "payload_json", LifecycleEnqueueItemRules.payloadJson, o)) !== undefined) return v;
-  if (r.hasAgent && (v = checkAgentConfig(sharedAgentConfig.read(buf, r.agentStart, r.agentEnd), c, o)) !== undefined) return c.within("agent", v);
-  if (r.priorityEnd > r.priorityStart && (v = c.text(buf, r.priorityStart, r.priorityEnd, "priority", noRules, o)) !== undefined) return v;
-  if (r.uniqueKeyEnd > r.uniqueKeyStart && (v = c.text(buf, r.uniqueKeyStart, r.uniqueKeyEnd, "unique_key", noRules, o)) !== undefined) return v;
-  if (r.retryBackoffEnd > r.retryBackoffStart && (v = c.text(buf, r.retryBackoffStart, r.retryBackoffEnd, "retry_backoff", noRules, o)) !== undefined) return v;
-  if (r.retryBaseDelayEnd > r.retryBaseDelayStart && (v = c.text(buf, r.retryBaseDelayStart, r.retryBaseDelayEnd, "retry_base_delay", noRules, o)) !== undefined) return v;
-  if (r.retryMaxDelayEnd > r.retryMaxDelayStart && (v = c.text(buf, r.retryMaxDelayStart, r.retryMaxDelayEnd, "retry_max_delay", noRules, o)) !== undefined) return v;
-  if (r.hasScheduledAt && (v = c.timestamp(buf, r.scheduledAtStart, r.scheduledAtEnd, "scheduled_at")) !== undefined) return v;
-  if (r.expireAfterEnd > r.expireAfterStart && (v = c.text(buf, r.expireAfterStart, r.expireAfterEnd, "expire_after", noRules, o)) !== undefined) return v;
-  if (r.tagsJsonEnd > r.tagsJsonStart && (v = c.text(buf, r.tagsJsonStart, r.tagsJsonEnd, "tags_json", LifecycleEnqueueItemRules.tagsJson, o)) !== undefined) return v;
-  if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", LifecycleEnqueueItemRules.requestId, o)) !== undefined) return v;
-  if (r.checkpointJsonEnd > r.checkpointJsonStart && (v = c.text(buf, r.checkpointJsonStart, r.checkpointJsonEnd, "checkpoint_json", LifecycleEnqueueItemRules.checkpointJson, o)) !== undefined) return v;
-  if (r.parentIdEnd > r.parentIdStart && (v = c.text(buf, r.parentIdStart, r.parentIdEnd, "parent_id", LifecycleEnqueueItemRules.parentId, o)) !== undefined) return v;
-  if (r.traceparentEnd > r.traceparentStart && (v = c.text(buf, r.traceparentStart, r.traceparentEnd, "traceparent", noRules, o)) !== undefined) return v;
-  if (r.scheduleIdEnd > r.scheduleIdStart && (v = c.text(buf, r.scheduleIdStart, r.scheduleIdEnd, "schedule_id", noRules, o)) !== undefined) return v;
-  if (r.importedHoldEnd > r.importedHoldStart && (v = c.text(buf, r.importedHoldStart, r.importedHoldEnd, "imported_hold", noRules, o)) !== undefined) return v;
-  if (r.hasCallbackOf && (v = checkJobBatch(sharedJobBatch.read(buf, r.callbackOfStart, r.callbackOfEnd), c, o)) !== undefined) return c.within("callback_of", v);
-  if (r.stableKeyEnd > r.stableKeyStart && (v = c.text(buf, r.stableKeyStart, r.stableKeyEnd, "stable_key", noRules, o)) !== undefined) return v;
-  if (r.codeqCommandEnd > r.codeqCommandStart && (v = c.text(buf, r.codeqCommandStart, r.codeqCommandEnd, "codeq_command", noRules, o)) !== undefined) return v;
-  if (r.codeqTraceStateEnd > r.codeqTraceStateStart && (v = c.text(buf, r.codeqTraceStateStart, r.codeqTraceStateEnd, "codeq_trace_state", noRules, o)) !== undefined) return v;
-  if (r.hasChain && (v = checkChain(sharedChain.read(buf, r.chainStart, r.chainEnd), c, o)) !== undefined) return c.within("chain", v);
-  if (r.chainIdEnd > r.chainIdStart && (v = c.text(buf, r.chainIdStart, r.chainIdEnd, "chain_id", LifecycleEnqueueItemRules.chainId, o)) !== undefined) return v;
-  if (r.chainConfigJsonEnd > r.chainConfigJsonStart && (v = c.text(buf, r.chainConfigJsonStart, r.chainConfigJsonEnd, "chain_config_json", LifecycleEnqueueItemRules.chainConfigJson, o)) !== undefined) return v;
-  if (r.dependsOnCount > 0 && (v = c.list(r.dependsOnCount, 0, "depends_on", LifecycleEnqueueItemRules.dependsOn)) !== undefined) return v;
-  for (let i = 0; i < r.dependsOnCount; i++)
-  if ((v = c.text(buf, r.dependsOnStart[i], r.dependsOnEnd[i], "", noRules, o)) !== undefined) return c.within(`depends_on[${i}]`, v);
-  if (r.batchIdEnd > r.batchIdStart && (v = c.text(buf, r.batchIdStart, r.batchIdEnd, "batch_id", LifecycleEnqueueItemRules.batchId, o)) !== undefined) return v;
-  if (r.idempotencyKeyEnd > r.idempotencyKeyStart && (v = c.text(buf, r.idempotencyKeyStart, r.idempotencyKeyEnd, "idempotency_key", noRules, o)) !== undefined) return v;
-  if (r.callbackUrlEnd > r.callbackUrlStart && (v = c.text(buf, r.callbackUrlStart, r.callbackUrlEnd, "callback_url", noRules, o)) !== undefined) return v;
-  if (r.creatorEnd > r.creatorStart && (v = c.text(buf, r.creatorStart, r.creatorEnd, "creator", noRules, o)) !== undefined) return v;
-  if (r.hasFlow && (v = checkFlow(sharedFlow.read(buf, r.flowStart, r.flowEnd), c, o)) !== undefined) return c.within("flow", v);
   return undefined;
 }
 

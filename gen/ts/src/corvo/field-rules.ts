@@ -946,18 +946,6 @@ export const WorkerFactsRules = /*@__PURE__*/ (() => ({
   version: { ...noRules, maxLength: 64 },
 }))();
 
-export const LifecycleEnqueueItemRules = /*@__PURE__*/ (() => ({
-  payloadJson: { ...noRules, jsonText: true },
-  tagsJson: { ...noRules, jsonText: true },
-  requestId: { ...noRules, maxLength: 128 },
-  checkpointJson: { ...noRules, jsonText: true },
-  parentId: { ...noRules, names: 8 },
-  chainId: { ...noRules, names: 7 },
-  chainConfigJson: { ...noRules, jsonObject: true, jsonText: true, names: 5 },
-  dependsOn: { ...noRules, names: 8 },
-  batchId: { ...noRules, names: 4 },
-}))();
-
 export const SeenJobRules = /*@__PURE__*/ (() => ({
   id: { ...noRules, names: 3 },
   state: { ...noRules, words: ["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"] },

@@ -614,6 +614,7 @@ export interface FetchResponse {
   attempts_before?: number;
   undoing?: Undoing;
   stable_key?: string;
+  options?: EnqueueRequest;
 }
 
 export interface FetchBatchResponse {
@@ -719,6 +720,7 @@ export interface Job {
   undoing?: Undoing;
   retried_as?: string;
   stable_key?: string;
+  options?: EnqueueRequest;
 }
 
 export interface BulkGetJobsResponse {
@@ -1511,6 +1513,44 @@ export interface Undoing {
   result?: unknown;
 }
 
+export interface EnqueueRequest {
+  queue?: string;
+  payload?: unknown;
+  agent?: AgentConfig;
+  priority?: string;
+  unique_key?: string;
+  unique_period?: number;
+  max_retries?: number;
+  retry_backoff?: string;
+  retry_base_delay?: string;
+  retry_max_delay?: string;
+  scheduled_at?: string;
+  expire_after?: string;
+  tags?: unknown;
+  request_id?: string;
+  traceparent?: string;
+  tracestate?: string;
+  validate_only?: boolean;
+  checkpoint?: unknown;
+  parent_id?: string;
+  expire_after_ms?: number;
+  retry_base_delay_ms?: number;
+  retry_max_delay_ms?: number;
+  chain?: Chain;
+  chain_id?: string;
+  chain_step?: number;
+  chain_config?: unknown;
+  depends_on?: string[];
+  batch_id?: string;
+  delay_ms?: number;
+  idempotency_key?: string;
+  callback_url?: string;
+  creator?: string;
+  ignore_missing_dependencies?: boolean;
+  flow?: Flow;
+  time_limit_ms?: number;
+}
+
 export interface FetchBatchJob {
   job_id: string;
   queue: string;
@@ -1533,6 +1573,7 @@ export interface FetchBatchJob {
   attempts_before?: number;
   undoing?: Undoing;
   stable_key?: string;
+  options?: EnqueueRequest;
 }
 
 export interface HeartbeatJobResponse {
@@ -1630,6 +1671,7 @@ export interface JobSummary {
   awaited?: AwaitedStep;
   undo_count?: number;
   undone_count?: number;
+  options?: EnqueueRequest;
 }
 
 export interface JobCount {
@@ -1817,44 +1859,6 @@ export interface OutputChunkResult {
   error?: FrameError;
 }
 
-export interface EnqueueRequest {
-  queue?: string;
-  payload?: unknown;
-  agent?: AgentConfig;
-  priority?: string;
-  unique_key?: string;
-  unique_period?: number;
-  max_retries?: number;
-  retry_backoff?: string;
-  retry_base_delay?: string;
-  retry_max_delay?: string;
-  scheduled_at?: string;
-  expire_after?: string;
-  tags?: unknown;
-  request_id?: string;
-  traceparent?: string;
-  tracestate?: string;
-  validate_only?: boolean;
-  checkpoint?: unknown;
-  parent_id?: string;
-  expire_after_ms?: number;
-  retry_base_delay_ms?: number;
-  retry_max_delay_ms?: number;
-  chain?: Chain;
-  chain_id?: string;
-  chain_step?: number;
-  chain_config?: unknown;
-  depends_on?: string[];
-  batch_id?: string;
-  delay_ms?: number;
-  idempotency_key?: string;
-  callback_url?: string;
-  creator?: string;
-  ignore_missing_dependencies?: boolean;
-  flow?: Flow;
-  time_limit_ms?: number;
-}
-
 export interface Group {
   group: string;
   weight: number;
@@ -2008,6 +2012,18 @@ export interface Sequence {
   hold_on_failure?: boolean;
 }
 
+export interface AgentConfig {
+  max_iterations?: number;
+  max_cost_usd?: number;
+  iteration_timeout?: string;
+}
+
+export interface Chain {
+  steps?: ChainStep[];
+  on_failure?: ChainStep;
+  on_exit?: ChainStep;
+}
+
 export interface BatchCounts {
   total: number;
   succeeded: number;
@@ -2022,18 +2038,6 @@ export interface FrameError {
   reason?: string;
   field?: string;
   retry_after_ms?: number;
-}
-
-export interface AgentConfig {
-  max_iterations?: number;
-  max_cost_usd?: number;
-  iteration_timeout?: string;
-}
-
-export interface Chain {
-  steps?: ChainStep[];
-  on_failure?: ChainStep;
-  on_exit?: ChainStep;
 }
 
 export interface UsageReport {

@@ -16,6 +16,7 @@ import {
   putUint64,
 } from "@corvo/gen/corvo/fast/runtime.js";
 import type { JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { putFetchedOptions } from "@corvo/gen/corvo/v1/option_masks.js";
 import {
   EnqueueRequestReader,
   FetchBatchJobTag,
@@ -228,14 +229,7 @@ function writeLeased(s: State, row: number, shift: number): boolean {
   if (d !== undefined && d.checkpointJsonEnd !== 0) {
     if (!putCheckpoint(s, row, shift, d)) return false;
   } else if (r.checkpointJsonEnd > r.checkpointJsonStart && !putCheckpoint(s, row, shift, r)) return false;
-  if (r.tagsJsonEnd > r.tagsJsonStart)
-    putRange(w, FetchBatchJobTag.tagsJson + shift, memory, r.tagsJsonStart, r.tagsJsonEnd);
-  if (r.traceparentEnd > r.traceparentStart)
-    putRange(w, FetchBatchJobTag.traceparent, memory, r.traceparentStart, r.traceparentEnd);
-  if (r.codeqTraceStateEnd > r.codeqTraceStateStart)
-    putRange(w, FetchBatchJobTag.tracestate, memory, r.codeqTraceStateStart, r.codeqTraceStateEnd);
-  if (r.hasFlow) putRange(w, FetchBatchJobTag.flow, memory, r.flowStart, r.flowEnd);
-  if (r.timeLimitMs > 0) putUint64(w, FetchBatchJobTag.timeLimitMs, r.timeLimitMs);
+  putFetchedOptions(w, r, shift);
   if (jobs.revived(row)) putBool(w, FetchBatchJobTag.retried, true);
   putOrigin(s, row, r);
   if (jobs.flags(row) !== 0) s.hooks.describeLease.each(jobs.flags(row), s, row, w, shift);
@@ -243,13 +237,9 @@ function writeLeased(s: State, row: number, shift: number): boolean {
   return true;
 }
 
-/** Writes a job's keys, its batch and its first due time. They come from the stored request, so every delivery has the same. */
+/** Writes a job's batch and its first due time. They come from the stored request, so every delivery has the same. */
 function putOrigin({ jobs, out: w }: State, row: number, r: EnqueueRequestReader): void {
   const { buf } = r;
-  if (r.idempotencyKeyEnd > r.idempotencyKeyStart)
-    putRange(w, FetchBatchJobTag.idempotencyKey, buf, r.idempotencyKeyStart, r.idempotencyKeyEnd);
-  if (r.uniqueKeyEnd > r.uniqueKeyStart) putRange(w, FetchBatchJobTag.uniqueKey, buf, r.uniqueKeyStart, r.uniqueKeyEnd);
-  if (r.stableKeyEnd > r.stableKeyStart) putRange(w, FetchBatchJobTag.stableKey, buf, r.stableKeyStart, r.stableKeyEnd);
   if (r.hasCallbackOf) putRange(w, FetchBatchJobTag.batch, buf, r.callbackOfStart, r.callbackOfEnd);
   else if (r.batchIdEnd > r.batchIdStart) {
     const at = beginMessage(w, FetchBatchJobTag.batch);

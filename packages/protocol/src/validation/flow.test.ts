@@ -146,7 +146,7 @@ test("an unknown field costs a frame only the item that has it", () => {
     { queue: "q", flow: withUnknownFields.flow },
   ];
   const acks = [{ ...create(pb.AckBatchItemSchema, { jobId }), $unknown }, { jobId }];
-  check.check(encode(pb.LifecycleStreamRequestSchema, { enqueues: enqueues as pb.LifecycleEnqueueItem[], acks }));
+  check.check(encode(pb.LifecycleStreamRequestSchema, { enqueues: enqueues as pb.EnqueueRequest[], acks }));
   expect([check.rejectedEnqueues, check.rejectedAcks]).toEqual([[1], [0]]);
 });
 

@@ -13,7 +13,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   AckBatchItemSchema,
-  LifecycleEnqueueItemSchema,
+  EnqueueRequestSchema,
   LifecycleStreamRequestSchema,
   QueueSetSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -162,7 +162,7 @@ export class FrameCheck {
     for (let i = 0; i < r.enqueuesCount; i++) {
       dependencies += job.read(r.buf, r.enqueuesStart[i], r.enqueuesEnd[i]).dependsOnCount;
       const found = listedJobViolation(job, dependencies, options);
-      const fault = orUnknownField(found, LifecycleEnqueueItemSchema, r, r.enqueuesStart[i], r.enqueuesEnd[i]);
+      const fault = orUnknownField(found, EnqueueRequestSchema, r, r.enqueuesStart[i], r.enqueuesEnd[i]);
       if (fault === notCanonical) return false;
       if (job.dependsOnCount > 0) this.dependsOn = true;
       if (job.traceparentEnd > job.traceparentStart) this.hasTraceContexts = true;

@@ -11,7 +11,6 @@ import {
   CommitRequestSchema,
   EnqueueBatchRequestSchema,
   type EnqueueRequest,
-  type LifecycleEnqueueItem,
   LifecycleStreamRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { partsRefusal } from "../message-guard.js";
@@ -95,6 +94,6 @@ function convertedRefusal(schema: DescMessage, request: Uint8Array): Refusal | u
 }
 
 function normalizeJobs(message: Message): void {
-  const { jobs, enqueues } = message as Message & { jobs?: EnqueueRequest[]; enqueues?: LifecycleEnqueueItem[] };
+  const { jobs, enqueues } = message as Message & { jobs?: EnqueueRequest[]; enqueues?: EnqueueRequest[] };
   for (const one of jobs ?? enqueues ?? []) normalizeRelations(one);
 }

@@ -3,7 +3,7 @@
 import { checkChainStep } from "@corvo/gen/corvo/field-checks.js";
 import { ChainRules } from "@corvo/gen/corvo/field-rules.js";
 import { ChainReader, ChainStepReader, type EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import type { Chain, ChainStep, EnqueueRequest, LifecycleEnqueueItem } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { Chain, ChainStep, EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isJobIdText } from "../ids.js";
 import { jobOptionsFromJson } from "../job-options-json.js";
 import { checkJson } from "../json.js";
@@ -132,7 +132,7 @@ function isListOfStrings(buf: Uint8Array, start: number, end: number): boolean {
 /**
  * Converts the relations of a job to the form that is logged. An invalid chain_config stays unchanged and is rejected.
  */
-export function normalizeRelations(message: EnqueueRequest | LifecycleEnqueueItem): void {
+export function normalizeRelations(message: EnqueueRequest): void {
   const given = message.chain;
   if (given !== undefined && !given.raw) {
     message.chainId = "";
@@ -151,7 +151,7 @@ export function normalizeRelations(message: EnqueueRequest | LifecycleEnqueueIte
  * Reads `chain_config` in the form that the API returns: `{"steps": [{"queue", "payload", "options"}], "on_failure": {…},
  * "on_exit": {…}, "depends_on": [ids]}`.
  */
-function readConfig(message: EnqueueRequest | LifecycleEnqueueItem): void {
+function readConfig(message: EnqueueRequest): void {
   const buf = new TextEncoder().encode(message.chainConfigJson);
   if (isBlank(buf, 0, buf.length)) {
     message.chainConfigJson = "";

@@ -13,7 +13,6 @@ import {
 import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
 import type { Rules } from "@corvo/gen/corvo/field-rules.js";
 import { type FieldRules, field as fieldOption } from "@corvo/gen/corvo/options/v1/options_pb.js";
-import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { JsonFault } from "../json.js";
 import { limits } from "../limits.js";
 import { malformedText, partsRefusal } from "../message-guard.js";
@@ -154,9 +153,7 @@ export function rewrite<Desc extends DescMessage>(
 
 function normalizeFields(schema: DescMessage, message: Message): void {
   const values = message as unknown as Record<string, unknown>;
-  // Items of a frame have the fields of an EnqueueRequest, whose options apply to them.
-  const { fields } = schema.name === "LifecycleEnqueueItem" ? EnqueueRequestSchema : schema;
-  for (const field of fields) {
+  for (const field of schema.fields) {
     const value = values[field.localName];
     if (!value) continue;
     if (field.message !== undefined) {

@@ -47,7 +47,7 @@ func NewEnqueuer(client *transport.Client) *Enqueuer {
 
 // enqueueCall is the job of one caller, and its result.
 type enqueueCall struct {
-	item  []byte // an encoded LifecycleEnqueueItem
+	item  []byte // an encoded EnqueueRequest
 	added core.Enqueued
 	err   *core.Error
 }

@@ -10,7 +10,9 @@ import {
   JobService,
   JobState,
 } from "@corvo/gen/corvo/v1/job_pb.js";
+import { detailOptions, listedOptions } from "@corvo/gen/corvo/v1/option_masks.js";
 import { type JobSummary, JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import {
   errorCause,
@@ -176,11 +178,12 @@ async function fullJob(deps: ServiceDeps, call: Call, record: JobRecord): Promis
     ),
     waitingFor: waits > 0 ? (await dependencies(deps, call, record)).filter(({ met }) => !met) : [],
     artifacts: record.artifacts,
+    options: detailOptions(new EnqueueRequestReader().read(record.request)),
   });
 }
 
 const lastErrorCharsMax = 256;
-const listedOptions = copiedOptions.filter(({ localName }) => localName in JobSummarySchema.field);
+const summaryOptions = copiedOptions.filter(({ localName }) => localName in JobSummarySchema.field);
 
 /** A dashboard polls hundreds of summaries every two seconds, so it reads a larger payload only when it shows that. */
 const polledPayloadBytesMax = 256 * 1024;
@@ -193,7 +196,7 @@ export function jobSummary(record: JobRecord, level: number): JobSummary {
   // `record` loads its checkpoint and result lazily, and the summary needs neither. We use `Object.create` because a
   // spread would load both.
   const summary = Object.assign(Object.create(record) as JobRecord, {
-    ...readOptions(record.request, listedOptions),
+    ...readOptions(record.request, summaryOptions),
     payloadJson: payloadOmitted ? "" : listedPayload(record),
     payloadOmitted,
     errorGroup: last === undefined ? "" : errorGroupOf(record.queue, last, level),
@@ -202,6 +205,7 @@ export function jobSummary(record: JobRecord, level: number): JobSummary {
     heldAt: holds[0]?.createdAt,
     agent: record.agent && { ...record.agent, iterationTimeout: "" },
     why: undefined,
+    options: listedOptions(new EnqueueRequestReader().read(record.request)),
   });
   return toMessage(JobSummarySchema, summary);
 }

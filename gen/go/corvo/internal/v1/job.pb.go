@@ -1508,7 +1508,7 @@ type ArchivedJob struct {
 	State uint32 `protobuf:"varint,3,opt,name=state,proto3" json:"state,omitempty"`
 	// Its queue at the end.
 	Queue []byte `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The EnqueueRequest or LifecycleEnqueueItem, as received.
+	// The EnqueueRequest, as received.
 	Request []byte `protobuf:"bytes,5,opt,name=request,proto3" json:"request,omitempty"`
 	// A JobDocument, if there is one.
 	Document []byte `protobuf:"bytes,6,opt,name=document,proto3" json:"document,omitempty"`

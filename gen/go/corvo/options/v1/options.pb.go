@@ -547,7 +547,20 @@ type FieldRules struct {
 	AnyInImport bool `protobuf:"varint,46,opt,name=any_in_import,json=anyInImport,proto3" json:"any_in_import,omitempty"`
 	// The engine level that introduced this field of a command. Until the cluster has reached it, a request that sets the
 	// field is rejected with `UNSUPPORTED`, because the nodes of the last release would ignore the field.
-	EngineLevel   uint32 `protobuf:"varint,47,opt,name=engine_level,json=engineLevel,proto3" json:"engine_level,omitempty"`
+	EngineLevel uint32 `protobuf:"varint,47,opt,name=engine_level,json=engineLevel,proto3" json:"engine_level,omitempty"`
+	// `EnqueueRequest` is the only declaration of a job option, and the following say who gets one of its fields back.
+	// Nobody does by default. `sdk_field` can give the option another name in the SDKs.
+	//
+	// A fetched job has the option. It is sent once: in the fetched job's own field of the same REST name if there is
+	// one, and otherwise in `options`. Add no such field for a new option.
+	ForHandlers bool `protobuf:"varint,315,opt,name=for_handlers,json=forHandlers,proto3" json:"for_handlers,omitempty"`
+	// The search index stores the option, and `JobSummary.options` has it. Use this only for small values.
+	ForLists bool `protobuf:"varint,316,opt,name=for_lists,json=forLists,proto3" json:"for_lists,omitempty"`
+	// `Job.options` has the option, so the CLI and the dashboard show it, and a copy of the job keeps it.
+	ForDetails bool `protobuf:"varint,317,opt,name=for_details,json=forDetails,proto3" json:"for_details,omitempty"`
+	// Chain steps and batch callbacks can have the option, and a replay keeps it. The generator copies such a field into
+	// `JobOptions`.
+	ForFollowUps  bool `protobuf:"varint,318,opt,name=for_follow_ups,json=forFollowUps,proto3" json:"for_follow_ups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -832,6 +845,34 @@ func (x *FieldRules) GetEngineLevel() uint32 {
 		return x.EngineLevel
 	}
 	return 0
+}
+
+func (x *FieldRules) GetForHandlers() bool {
+	if x != nil {
+		return x.ForHandlers
+	}
+	return false
+}
+
+func (x *FieldRules) GetForLists() bool {
+	if x != nil {
+		return x.ForLists
+	}
+	return false
+}
+
+func (x *FieldRules) GetForDetails() bool {
+	if x != nil {
+		return x.ForDetails
+	}
+	return false
+}
+
+func (x *FieldRules) GetForFollowUps() bool {
+	if x != nil {
+		return x.ForFollowUps
+	}
+	return false
 }
 
 // Options of one method. Except for the rules on unknown fields, they affect only REST.
@@ -1881,7 +1922,8 @@ var File_corvo_options_v1_options_proto protoreflect.FileDescriptor
 
 const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\x97\t\n" +
+	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xa2\n" +
+	"\n" +
 	"\n" +
 	"FieldRules\x12\x1b\n" +
 	"\tjson_text\x18\x01 \x01(\bR\bjsonText\x12\x1b\n" +
@@ -1926,7 +1968,12 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\tnot_empty\x18\x1d \x01(\bR\bnotEmpty\x12\x1c\n" +
 	"\toverrides\x18\x1f \x03(\tR\toverrides\x12\"\n" +
 	"\rany_in_import\x18. \x01(\bR\vanyInImport\x12!\n" +
-	"\fengine_level\x18/ \x01(\rR\vengineLevelB\x06\n" +
+	"\fengine_level\x18/ \x01(\rR\vengineLevel\x12\"\n" +
+	"\ffor_handlers\x18\xbb\x02 \x01(\bR\vforHandlers\x12\x1c\n" +
+	"\tfor_lists\x18\xbc\x02 \x01(\bR\bforLists\x12 \n" +
+	"\vfor_details\x18\xbd\x02 \x01(\bR\n" +
+	"forDetails\x12%\n" +
+	"\x0efor_follow_ups\x18\xbe\x02 \x01(\bR\fforFollowUpsB\x06\n" +
 	"\x04_minB\x06\n" +
 	"\x04_maxB\b\n" +
 	"\x06_above\"\x83\x04\n" +

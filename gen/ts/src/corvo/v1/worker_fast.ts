@@ -3594,6 +3594,9 @@ export class FetchResponseReader extends Reader {
   hasUndoing = false;
   stableKeyStart = 0;
   stableKeyEnd = 0;
+  optionsStart = 0;
+  optionsEnd = 0;
+  hasOptions = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3652,6 +3655,9 @@ export class FetchResponseReader extends Reader {
     this.hasUndoing = false;
     this.stableKeyStart = 0;
     this.stableKeyEnd = 0;
+    this.optionsStart = 0;
+    this.optionsEnd = 0;
+    this.hasOptions = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -4130,6 +4136,25 @@ export class FetchResponseReader extends Reader {
           this.tracestateEnd = pos += n;
           break;
         }
+        case 315: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.optionsEnd !== 0) this.hasUnknown = true;
+          this.optionsStart = pos;
+          this.optionsEnd = pos += n;
+          this.hasOptions = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -4181,6 +4206,8 @@ export class FetchResponseReader extends Reader {
   get stableKeyBytes(): Uint8Array { return bytesAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
   get stableKey(): string { return textAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
   get hasStableKey(): boolean { return this.stableKeyEnd > this.stableKeyStart; }
+  get optionsBytes(): Uint8Array { return bytesAt(this.buf, this.optionsStart, this.optionsEnd); }
+  get options(): EnqueueRequestReader { return new EnqueueRequestReader().read(this.buf, this.optionsStart, this.optionsEnd); }
 }
 
 /** Tags of corvo.v1.FetchResponse for the put functions. */
@@ -4211,6 +4238,7 @@ export const FetchResponseTag = {
   retried: 1232,
   undoing: 1146,
   stableKey: 1242,
+  options: 2522,
 } as const;
 
 /** What `encodeFetchResponse` writes. What is absent or zero is not written. */
@@ -4241,12 +4269,14 @@ export interface FetchResponseInit {
   retried?: boolean;
   undoing?: UndoingInit;
   stableKey?: string | Uint8Array;
+  options?: EnqueueRequestInit;
 }
 
 let agentOfFetchResponse = 0;
 let flowOfFetchResponse = 0;
 let batchOfFetchResponse = 0;
 let undoingOfFetchResponse = 0;
+let optionsOfFetchResponse = 0;
 /** Writes the fields of corvo.v1.FetchResponse, without a length before them. */
 export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
   if (init.found !== undefined && init.found) putBool(w, 8, init.found);
@@ -4291,6 +4321,11 @@ export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
   if (init.retried !== undefined && init.retried) putBool(w, 1232, init.retried);
   if (init.stableKey !== undefined && init.stableKey.length > 0) putStringOrBytes(w, 1242, init.stableKey);
   if (init.tracestate !== undefined && init.tracestate.length > 0) putStringOrBytes(w, 1442, init.tracestate);
+  if (init.options !== undefined) {
+    const at = beginMessage(w, 2522, optionsOfFetchResponse);
+    encodeEnqueueRequest(w, init.options);
+    optionsOfFetchResponse = endMessage(w, at);
+  }
 }
 
 /** Reads corvo.v1.FetchBatchRequest. */
@@ -4695,6 +4730,9 @@ export class FetchBatchJobReader extends Reader {
   hasUndoing = false;
   stableKeyStart = 0;
   stableKeyEnd = 0;
+  optionsStart = 0;
+  optionsEnd = 0;
+  hasOptions = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -4753,6 +4791,9 @@ export class FetchBatchJobReader extends Reader {
     this.hasUndoing = false;
     this.stableKeyStart = 0;
     this.stableKeyEnd = 0;
+    this.optionsStart = 0;
+    this.optionsEnd = 0;
+    this.hasOptions = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -5231,6 +5272,25 @@ export class FetchBatchJobReader extends Reader {
           this.tracestateEnd = pos += n;
           break;
         }
+        case 315: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.optionsEnd !== 0) this.hasUnknown = true;
+          this.optionsStart = pos;
+          this.optionsEnd = pos += n;
+          this.hasOptions = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -5282,6 +5342,8 @@ export class FetchBatchJobReader extends Reader {
   get stableKeyBytes(): Uint8Array { return bytesAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
   get stableKey(): string { return textAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
   get hasStableKey(): boolean { return this.stableKeyEnd > this.stableKeyStart; }
+  get optionsBytes(): Uint8Array { return bytesAt(this.buf, this.optionsStart, this.optionsEnd); }
+  get options(): EnqueueRequestReader { return new EnqueueRequestReader().read(this.buf, this.optionsStart, this.optionsEnd); }
 }
 
 /** Tags of corvo.v1.FetchBatchJob for the put functions. */
@@ -5312,6 +5374,7 @@ export const FetchBatchJobTag = {
   retried: 1232,
   undoing: 1146,
   stableKey: 1242,
+  options: 2522,
 } as const;
 
 /** What `encodeFetchBatchJob` writes. What is absent or zero is not written. */
@@ -5342,12 +5405,14 @@ export interface FetchBatchJobInit {
   retried?: boolean;
   undoing?: UndoingInit;
   stableKey?: string | Uint8Array;
+  options?: EnqueueRequestInit;
 }
 
 let agentOfFetchBatchJob = 0;
 let flowOfFetchBatchJob = 0;
 let batchOfFetchBatchJob = 0;
 let undoingOfFetchBatchJob = 0;
+let optionsOfFetchBatchJob = 0;
 /** Writes the fields of corvo.v1.FetchBatchJob, without a length before them. */
 export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
@@ -5392,6 +5457,11 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   if (init.retried !== undefined && init.retried) putBool(w, 1232, init.retried);
   if (init.stableKey !== undefined && init.stableKey.length > 0) putStringOrBytes(w, 1242, init.stableKey);
   if (init.tracestate !== undefined && init.tracestate.length > 0) putStringOrBytes(w, 1442, init.tracestate);
+  if (init.options !== undefined) {
+    const at = beginMessage(w, 2522, optionsOfFetchBatchJob);
+    encodeEnqueueRequest(w, init.options);
+    optionsOfFetchBatchJob = endMessage(w, at);
+  }
 }
 
 /** Reads corvo.v1.FetchBatchResponse. */
@@ -7581,8 +7651,8 @@ export class LifecycleStreamRequestReader extends Reader {
   get acks(): AckBatchItemReader[] { return mapRanges(this.buf, this.acksStart, this.acksEnd, this.acksCount, (buf, start, end) => new AckBatchItemReader().read(buf, start, end)); }
   acksAt(index: number): AckBatchItemReader { return new AckBatchItemReader().read(this.buf, this.acksStart[index], this.acksEnd[index]); }
   get enqueuesBytes(): Uint8Array[] { return mapRanges(this.buf, this.enqueuesStart, this.enqueuesEnd, this.enqueuesCount, bytesAt); }
-  get enqueues(): LifecycleEnqueueItemReader[] { return mapRanges(this.buf, this.enqueuesStart, this.enqueuesEnd, this.enqueuesCount, (buf, start, end) => new LifecycleEnqueueItemReader().read(buf, start, end)); }
-  enqueuesAt(index: number): LifecycleEnqueueItemReader { return new LifecycleEnqueueItemReader().read(this.buf, this.enqueuesStart[index], this.enqueuesEnd[index]); }
+  get enqueues(): EnqueueRequestReader[] { return mapRanges(this.buf, this.enqueuesStart, this.enqueuesEnd, this.enqueuesCount, (buf, start, end) => new EnqueueRequestReader().read(buf, start, end)); }
+  enqueuesAt(index: number): EnqueueRequestReader { return new EnqueueRequestReader().read(this.buf, this.enqueuesStart[index], this.enqueuesEnd[index]); }
   get retryIdBytes(): Uint8Array { return bytesAt(this.buf, this.retryIdStart, this.retryIdEnd); }
   get retryId(): string { return textAt(this.buf, this.retryIdStart, this.retryIdEnd); }
   get hasRetryId(): boolean { return this.retryIdEnd > this.retryIdStart; }
@@ -7629,7 +7699,7 @@ export interface LifecycleStreamRequestInit {
   leaseDuration?: number;
   fetchCount?: number;
   acks?: readonly AckBatchItemInit[];
-  enqueues?: readonly LifecycleEnqueueItemInit[];
+  enqueues?: readonly EnqueueRequestInit[];
   waitMs?: number;
   freeSlots?: number;
   retryId?: string | Uint8Array;
@@ -7663,7 +7733,7 @@ export function encodeLifecycleStreamRequest(w: Writer, init: LifecycleStreamReq
   if (init.enqueues !== undefined) {
     for (const one of init.enqueues) {
       const at = beginMessage(w, 66, enqueuesOfLifecycleStreamRequest);
-      encodeLifecycleEnqueueItem(w, one);
+      encodeEnqueueRequest(w, one);
       enqueuesOfLifecycleStreamRequest = endMessage(w, at);
     }
   }
@@ -8157,1264 +8227,6 @@ export function encodeJobDefaults(w: Writer, init: JobDefaultsInit): void {
   if (init.retryBaseDelay !== undefined && init.retryBaseDelay.length > 0) putStringOrBytes(w, 26, init.retryBaseDelay);
   if (init.retryMaxDelay !== undefined && init.retryMaxDelay.length > 0) putStringOrBytes(w, 34, init.retryMaxDelay);
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 40, init.timeLimitMs);
-}
-
-/** Reads corvo.v1.LifecycleEnqueueItem. */
-export class LifecycleEnqueueItemReader extends Reader {
-  buf: Uint8Array = nothing;
-  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
-  protected pos = 0; protected lo = 0; protected hi = 0;
-  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
-  queueStart = 0;
-  queueEnd = 0;
-  payloadJsonStart = 0;
-  payloadJsonEnd = 0;
-  agentStart = 0;
-  agentEnd = 0;
-  hasAgent = false;
-  priorityStart = 0;
-  priorityEnd = 0;
-  uniqueKeyStart = 0;
-  uniqueKeyEnd = 0;
-  uniquePeriod = -0;
-  uniquePeriodLo = -0;
-  uniquePeriodHi = -0;
-  maxRetries = 0;
-  hasMaxRetries = false;
-  retryBackoffStart = 0;
-  retryBackoffEnd = 0;
-  retryBaseDelayStart = 0;
-  retryBaseDelayEnd = 0;
-  retryMaxDelayStart = 0;
-  retryMaxDelayEnd = 0;
-  scheduledAtStart = 0;
-  scheduledAtEnd = 0;
-  hasScheduledAt = false;
-  expireAfterStart = 0;
-  expireAfterEnd = 0;
-  tagsJsonStart = 0;
-  tagsJsonEnd = 0;
-  requestIdStart = 0;
-  requestIdEnd = 0;
-  checkpointJsonStart = 0;
-  checkpointJsonEnd = 0;
-  parentIdStart = 0;
-  parentIdEnd = 0;
-  expireAfterMs = -0;
-  expireAfterMsLo = -0;
-  expireAfterMsHi = -0;
-  retryBaseDelayMs = -0;
-  retryBaseDelayMsLo = -0;
-  retryBaseDelayMsHi = -0;
-  retryMaxDelayMs = -0;
-  retryMaxDelayMsLo = -0;
-  retryMaxDelayMsHi = -0;
-  traceparentStart = 0;
-  traceparentEnd = 0;
-  scheduleIdStart = 0;
-  scheduleIdEnd = 0;
-  scheduleSlotMs = -0;
-  scheduleSlotMsLo = -0;
-  scheduleSlotMsHi = -0;
-  importedHoldStart = 0;
-  importedHoldEnd = 0;
-  callbackOfStart = 0;
-  callbackOfEnd = 0;
-  hasCallbackOf = false;
-  idempotencyFixed = false;
-  stableKeyStart = 0;
-  stableKeyEnd = 0;
-  codeqCommandStart = 0;
-  codeqCommandEnd = 0;
-  codeqTraceStateStart = 0;
-  codeqTraceStateEnd = 0;
-  codeqMaxAttempts = -0;
-  validateOnly = false;
-  chainStart = 0;
-  chainEnd = 0;
-  hasChain = false;
-  chainIdStart = 0;
-  chainIdEnd = 0;
-  chainStep = 0;
-  hasChainStep = false;
-  chainConfigJsonStart = 0;
-  chainConfigJsonEnd = 0;
-  dependsOnCount = 0;
-  dependsOnStart: Int32Array<ArrayBuffer> = noItems;
-  dependsOnEnd: Int32Array<ArrayBuffer> = noItems;
-  batchIdStart = 0;
-  batchIdEnd = 0;
-  delayMs = -0;
-  delayMsLo = -0;
-  delayMsHi = -0;
-  idempotencyKeyStart = 0;
-  idempotencyKeyEnd = 0;
-  callbackUrlStart = 0;
-  callbackUrlEnd = 0;
-  creatorStart = 0;
-  creatorEnd = 0;
-  ignoreMissingDependencies = false;
-  flowStart = 0;
-  flowEnd = 0;
-  hasFlow = false;
-  timeLimitMs = -0;
-  timeLimitMsLo = -0;
-  timeLimitMsHi = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.queueStart = 0;
-    this.queueEnd = 0;
-    this.payloadJsonStart = 0;
-    this.payloadJsonEnd = 0;
-    this.agentStart = 0;
-    this.agentEnd = 0;
-    this.hasAgent = false;
-    this.priorityStart = 0;
-    this.priorityEnd = 0;
-    this.uniqueKeyStart = 0;
-    this.uniqueKeyEnd = 0;
-    this.uniquePeriod = 0;
-    this.uniquePeriodLo = 0;
-    this.uniquePeriodHi = 0;
-    this.maxRetries = 0;
-    this.hasMaxRetries = false;
-    this.retryBackoffStart = 0;
-    this.retryBackoffEnd = 0;
-    this.retryBaseDelayStart = 0;
-    this.retryBaseDelayEnd = 0;
-    this.retryMaxDelayStart = 0;
-    this.retryMaxDelayEnd = 0;
-    this.scheduledAtStart = 0;
-    this.scheduledAtEnd = 0;
-    this.hasScheduledAt = false;
-    this.expireAfterStart = 0;
-    this.expireAfterEnd = 0;
-    this.tagsJsonStart = 0;
-    this.tagsJsonEnd = 0;
-    this.requestIdStart = 0;
-    this.requestIdEnd = 0;
-    this.checkpointJsonStart = 0;
-    this.checkpointJsonEnd = 0;
-    this.parentIdStart = 0;
-    this.parentIdEnd = 0;
-    this.expireAfterMs = 0;
-    this.expireAfterMsLo = 0;
-    this.expireAfterMsHi = 0;
-    this.retryBaseDelayMs = 0;
-    this.retryBaseDelayMsLo = 0;
-    this.retryBaseDelayMsHi = 0;
-    this.retryMaxDelayMs = 0;
-    this.retryMaxDelayMsLo = 0;
-    this.retryMaxDelayMsHi = 0;
-    this.traceparentStart = 0;
-    this.traceparentEnd = 0;
-    this.scheduleIdStart = 0;
-    this.scheduleIdEnd = 0;
-    this.scheduleSlotMs = 0;
-    this.scheduleSlotMsLo = 0;
-    this.scheduleSlotMsHi = 0;
-    this.importedHoldStart = 0;
-    this.importedHoldEnd = 0;
-    this.callbackOfStart = 0;
-    this.callbackOfEnd = 0;
-    this.hasCallbackOf = false;
-    this.idempotencyFixed = false;
-    this.stableKeyStart = 0;
-    this.stableKeyEnd = 0;
-    this.codeqCommandStart = 0;
-    this.codeqCommandEnd = 0;
-    this.codeqTraceStateStart = 0;
-    this.codeqTraceStateEnd = 0;
-    this.codeqMaxAttempts = 0;
-    this.validateOnly = false;
-    this.chainStart = 0;
-    this.chainEnd = 0;
-    this.hasChain = false;
-    this.chainIdStart = 0;
-    this.chainIdEnd = 0;
-    this.chainStep = 0;
-    this.hasChainStep = false;
-    this.chainConfigJsonStart = 0;
-    this.chainConfigJsonEnd = 0;
-    this.dependsOnCount = 0;
-    this.batchIdStart = 0;
-    this.batchIdEnd = 0;
-    this.delayMs = 0;
-    this.delayMsLo = 0;
-    this.delayMsHi = 0;
-    this.idempotencyKeyStart = 0;
-    this.idempotencyKeyEnd = 0;
-    this.callbackUrlStart = 0;
-    this.callbackUrlEnd = 0;
-    this.creatorStart = 0;
-    this.creatorEnd = 0;
-    this.ignoreMissingDependencies = false;
-    this.flowStart = 0;
-    this.flowEnd = 0;
-    this.hasFlow = false;
-    this.timeLimitMs = 0;
-    this.timeLimitMsLo = 0;
-    this.timeLimitMsHi = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      if (tag < 128) {
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.queueEnd !== 0) this.hasUnknown = true;
-          this.queueStart = pos;
-          this.queueEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.payloadJsonEnd !== 0) this.hasUnknown = true;
-          this.payloadJsonStart = pos;
-          this.payloadJsonEnd = pos += n;
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.agentEnd !== 0) this.hasUnknown = true;
-          this.agentStart = pos;
-          this.agentEnd = pos += n;
-          this.hasAgent = true;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      } else {
-      switch (tag >>> 3) {
-        case 100: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.priorityEnd !== 0) this.hasUnknown = true;
-          this.priorityStart = pos;
-          this.priorityEnd = pos += n;
-          break;
-        }
-        case 101: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.uniqueKeyEnd !== 0) this.hasUnknown = true;
-          this.uniqueKeyStart = pos;
-          this.uniqueKeyEnd = pos += n;
-          break;
-        }
-        case 102: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.uniquePeriod = this.uniquePeriodLo = short >> 2;
-            this.uniquePeriodHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.uniquePeriod = (this.hi | 0) * 4294967296 + this.lo;
-            this.uniquePeriodLo = this.lo;
-            this.uniquePeriodHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 103: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.maxRetries = b;
-          } else {
-            this.pos = pos;
-            this.maxRetries = this.varint32() | 0;
-            pos = this.pos;
-          }
-          this.hasMaxRetries = true;
-          break;
-        }
-        case 104: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.retryBackoffEnd !== 0) this.hasUnknown = true;
-          this.retryBackoffStart = pos;
-          this.retryBackoffEnd = pos += n;
-          break;
-        }
-        case 105: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.retryBaseDelayEnd !== 0) this.hasUnknown = true;
-          this.retryBaseDelayStart = pos;
-          this.retryBaseDelayEnd = pos += n;
-          break;
-        }
-        case 106: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.retryMaxDelayEnd !== 0) this.hasUnknown = true;
-          this.retryMaxDelayStart = pos;
-          this.retryMaxDelayEnd = pos += n;
-          break;
-        }
-        case 107: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.scheduledAtEnd !== 0) this.hasUnknown = true;
-          this.scheduledAtStart = pos;
-          this.scheduledAtEnd = pos += n;
-          this.hasScheduledAt = true;
-          break;
-        }
-        case 108: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.expireAfterEnd !== 0) this.hasUnknown = true;
-          this.expireAfterStart = pos;
-          this.expireAfterEnd = pos += n;
-          break;
-        }
-        case 109: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.tagsJsonEnd !== 0) this.hasUnknown = true;
-          this.tagsJsonStart = pos;
-          this.tagsJsonEnd = pos += n;
-          break;
-        }
-        case 110: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.requestIdEnd !== 0) this.hasUnknown = true;
-          this.requestIdStart = pos;
-          this.requestIdEnd = pos += n;
-          break;
-        }
-        case 111: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.checkpointJsonEnd !== 0) this.hasUnknown = true;
-          this.checkpointJsonStart = pos;
-          this.checkpointJsonEnd = pos += n;
-          break;
-        }
-        case 112: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.parentIdEnd !== 0) this.hasUnknown = true;
-          this.parentIdStart = pos;
-          this.parentIdEnd = pos += n;
-          break;
-        }
-        case 113: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.expireAfterMs = this.expireAfterMsLo = short >> 2;
-            this.expireAfterMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.expireAfterMs = (this.hi | 0) * 4294967296 + this.lo;
-            this.expireAfterMsLo = this.lo;
-            this.expireAfterMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 114: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.retryBaseDelayMs = this.retryBaseDelayMsLo = short >> 2;
-            this.retryBaseDelayMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.retryBaseDelayMs = (this.hi | 0) * 4294967296 + this.lo;
-            this.retryBaseDelayMsLo = this.lo;
-            this.retryBaseDelayMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 115: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16) !== 0) this.hasUnknown = true;
-          seen |= 16;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.retryMaxDelayMs = this.retryMaxDelayMsLo = short >> 2;
-            this.retryMaxDelayMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.retryMaxDelayMs = (this.hi | 0) * 4294967296 + this.lo;
-            this.retryMaxDelayMsLo = this.lo;
-            this.retryMaxDelayMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 116: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.chainEnd !== 0) this.hasUnknown = true;
-          this.chainStart = pos;
-          this.chainEnd = pos += n;
-          this.hasChain = true;
-          break;
-        }
-        case 117: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.chainIdEnd !== 0) this.hasUnknown = true;
-          this.chainIdStart = pos;
-          this.chainIdEnd = pos += n;
-          break;
-        }
-        case 118: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 512) !== 0) this.hasUnknown = true;
-          seen |= 512;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.chainStep = b;
-          } else {
-            this.pos = pos;
-            this.chainStep = this.varint32() | 0;
-            pos = this.pos;
-          }
-          this.hasChainStep = true;
-          break;
-        }
-        case 119: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.chainConfigJsonEnd !== 0) this.hasUnknown = true;
-          this.chainConfigJsonStart = pos;
-          this.chainConfigJsonEnd = pos += n;
-          break;
-        }
-        case 120: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.dependsOnCount++;
-          if (i === this.dependsOnStart.length) {
-            this.dependsOnStart = grown(this.dependsOnStart);
-            this.dependsOnEnd = grown(this.dependsOnEnd);
-          }
-          this.dependsOnStart[i] = pos;
-          this.dependsOnEnd[i] = pos += n;
-          break;
-        }
-        case 121: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.batchIdEnd !== 0) this.hasUnknown = true;
-          this.batchIdStart = pos;
-          this.batchIdEnd = pos += n;
-          break;
-        }
-        case 122: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1024) !== 0) this.hasUnknown = true;
-          seen |= 1024;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.delayMs = this.delayMsLo = short >> 2;
-            this.delayMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.delayMs = (this.hi | 0) * 4294967296 + this.lo;
-            this.delayMsLo = this.lo;
-            this.delayMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 128: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.traceparentEnd !== 0) this.hasUnknown = true;
-          this.traceparentStart = pos;
-          this.traceparentEnd = pos += n;
-          break;
-        }
-        case 129: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.scheduleIdEnd !== 0) this.hasUnknown = true;
-          this.scheduleIdStart = pos;
-          this.scheduleIdEnd = pos += n;
-          break;
-        }
-        case 130: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32) !== 0) this.hasUnknown = true;
-          seen |= 32;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.scheduleSlotMs = this.scheduleSlotMsLo = short >> 2;
-            this.scheduleSlotMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.scheduleSlotMs = this.hi * 4294967296 + this.lo;
-            this.scheduleSlotMsLo = this.lo;
-            this.scheduleSlotMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 131: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.idempotencyKeyEnd !== 0) this.hasUnknown = true;
-          this.idempotencyKeyStart = pos;
-          this.idempotencyKeyEnd = pos += n;
-          break;
-        }
-        case 132: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.callbackUrlEnd !== 0) this.hasUnknown = true;
-          this.callbackUrlStart = pos;
-          this.callbackUrlEnd = pos += n;
-          break;
-        }
-        case 134: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.flowEnd !== 0) this.hasUnknown = true;
-          this.flowStart = pos;
-          this.flowEnd = pos += n;
-          this.hasFlow = true;
-          break;
-        }
-        case 135: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4096) !== 0) this.hasUnknown = true;
-          seen |= 4096;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.timeLimitMs = this.timeLimitMsLo = short >> 2;
-            this.timeLimitMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.timeLimitMs = (this.hi | 0) * 4294967296 + this.lo;
-            this.timeLimitMsLo = this.lo;
-            this.timeLimitMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 137: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2048) !== 0) this.hasUnknown = true;
-          seen |= 2048;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.ignoreMissingDependencies = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.ignoreMissingDependencies = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 138: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.importedHoldEnd !== 0) this.hasUnknown = true;
-          this.importedHoldStart = pos;
-          this.importedHoldEnd = pos += n;
-          break;
-        }
-        case 145: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.creatorEnd !== 0) this.hasUnknown = true;
-          this.creatorStart = pos;
-          this.creatorEnd = pos += n;
-          break;
-        }
-        case 176: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.callbackOfEnd !== 0) this.hasUnknown = true;
-          this.callbackOfStart = pos;
-          this.callbackOfEnd = pos += n;
-          this.hasCallbackOf = true;
-          break;
-        }
-        case 177: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 64) !== 0) this.hasUnknown = true;
-          seen |= 64;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.idempotencyFixed = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.idempotencyFixed = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 178: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.stableKeyEnd !== 0) this.hasUnknown = true;
-          this.stableKeyStart = pos;
-          this.stableKeyEnd = pos += n;
-          break;
-        }
-        case 179: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.codeqCommandEnd !== 0) this.hasUnknown = true;
-          this.codeqCommandStart = pos;
-          this.codeqCommandEnd = pos += n;
-          break;
-        }
-        case 180: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.codeqTraceStateEnd !== 0) this.hasUnknown = true;
-          this.codeqTraceStateStart = pos;
-          this.codeqTraceStateEnd = pos += n;
-          break;
-        }
-        case 181: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 128) !== 0) this.hasUnknown = true;
-          seen |= 128;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.codeqMaxAttempts = b;
-          } else {
-            this.pos = pos;
-            this.codeqMaxAttempts = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 190: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 256) !== 0) this.hasUnknown = true;
-          seen |= 256;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.validateOnly = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.validateOnly = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      }
-    }
-    return this;
-  }
-  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
-  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
-  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
-  get payloadJsonBytes(): Uint8Array { return bytesAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
-  get payloadJson(): string { return textAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
-  get hasPayloadJson(): boolean { return this.payloadJsonEnd > this.payloadJsonStart; }
-  get agentBytes(): Uint8Array { return bytesAt(this.buf, this.agentStart, this.agentEnd); }
-  get agent(): AgentConfigReader { return new AgentConfigReader().read(this.buf, this.agentStart, this.agentEnd); }
-  get priorityBytes(): Uint8Array { return bytesAt(this.buf, this.priorityStart, this.priorityEnd); }
-  get priority(): string { return textAt(this.buf, this.priorityStart, this.priorityEnd); }
-  get hasPriority(): boolean { return this.priorityEnd > this.priorityStart; }
-  get uniqueKeyBytes(): Uint8Array { return bytesAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
-  get uniqueKey(): string { return textAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
-  get hasUniqueKey(): boolean { return this.uniqueKeyEnd > this.uniqueKeyStart; }
-  get retryBackoffBytes(): Uint8Array { return bytesAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
-  get retryBackoff(): string { return textAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
-  get hasRetryBackoff(): boolean { return this.retryBackoffEnd > this.retryBackoffStart; }
-  get retryBaseDelayBytes(): Uint8Array { return bytesAt(this.buf, this.retryBaseDelayStart, this.retryBaseDelayEnd); }
-  get retryBaseDelay(): string { return textAt(this.buf, this.retryBaseDelayStart, this.retryBaseDelayEnd); }
-  get hasRetryBaseDelay(): boolean { return this.retryBaseDelayEnd > this.retryBaseDelayStart; }
-  get retryMaxDelayBytes(): Uint8Array { return bytesAt(this.buf, this.retryMaxDelayStart, this.retryMaxDelayEnd); }
-  get retryMaxDelay(): string { return textAt(this.buf, this.retryMaxDelayStart, this.retryMaxDelayEnd); }
-  get hasRetryMaxDelay(): boolean { return this.retryMaxDelayEnd > this.retryMaxDelayStart; }
-  get scheduledAtBytes(): Uint8Array { return bytesAt(this.buf, this.scheduledAtStart, this.scheduledAtEnd); }
-  get scheduledAt(): TimestampReader { return new TimestampReader().read(this.buf, this.scheduledAtStart, this.scheduledAtEnd); }
-  get expireAfterBytes(): Uint8Array { return bytesAt(this.buf, this.expireAfterStart, this.expireAfterEnd); }
-  get expireAfter(): string { return textAt(this.buf, this.expireAfterStart, this.expireAfterEnd); }
-  get hasExpireAfter(): boolean { return this.expireAfterEnd > this.expireAfterStart; }
-  get tagsJsonBytes(): Uint8Array { return bytesAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
-  get tagsJson(): string { return textAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
-  get hasTagsJson(): boolean { return this.tagsJsonEnd > this.tagsJsonStart; }
-  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
-  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
-  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
-  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
-  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
-  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
-  get parentIdBytes(): Uint8Array { return bytesAt(this.buf, this.parentIdStart, this.parentIdEnd); }
-  get parentId(): string { return textAt(this.buf, this.parentIdStart, this.parentIdEnd); }
-  get hasParentId(): boolean { return this.parentIdEnd > this.parentIdStart; }
-  get traceparentBytes(): Uint8Array { return bytesAt(this.buf, this.traceparentStart, this.traceparentEnd); }
-  get traceparent(): string { return textAt(this.buf, this.traceparentStart, this.traceparentEnd); }
-  get hasTraceparent(): boolean { return this.traceparentEnd > this.traceparentStart; }
-  get scheduleIdBytes(): Uint8Array { return bytesAt(this.buf, this.scheduleIdStart, this.scheduleIdEnd); }
-  get scheduleId(): string { return textAt(this.buf, this.scheduleIdStart, this.scheduleIdEnd); }
-  get hasScheduleId(): boolean { return this.scheduleIdEnd > this.scheduleIdStart; }
-  get importedHoldBytes(): Uint8Array { return bytesAt(this.buf, this.importedHoldStart, this.importedHoldEnd); }
-  get importedHold(): string { return textAt(this.buf, this.importedHoldStart, this.importedHoldEnd); }
-  get hasImportedHold(): boolean { return this.importedHoldEnd > this.importedHoldStart; }
-  get callbackOfBytes(): Uint8Array { return bytesAt(this.buf, this.callbackOfStart, this.callbackOfEnd); }
-  get callbackOf(): JobBatchReader { return new JobBatchReader().read(this.buf, this.callbackOfStart, this.callbackOfEnd); }
-  get stableKeyBytes(): Uint8Array { return bytesAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
-  get stableKey(): string { return textAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
-  get hasStableKey(): boolean { return this.stableKeyEnd > this.stableKeyStart; }
-  get codeqCommandBytes(): Uint8Array { return bytesAt(this.buf, this.codeqCommandStart, this.codeqCommandEnd); }
-  get codeqCommand(): string { return textAt(this.buf, this.codeqCommandStart, this.codeqCommandEnd); }
-  get hasCodeqCommand(): boolean { return this.codeqCommandEnd > this.codeqCommandStart; }
-  get codeqTraceStateBytes(): Uint8Array { return bytesAt(this.buf, this.codeqTraceStateStart, this.codeqTraceStateEnd); }
-  get codeqTraceState(): string { return textAt(this.buf, this.codeqTraceStateStart, this.codeqTraceStateEnd); }
-  get hasCodeqTraceState(): boolean { return this.codeqTraceStateEnd > this.codeqTraceStateStart; }
-  get chainBytes(): Uint8Array { return bytesAt(this.buf, this.chainStart, this.chainEnd); }
-  get chain(): ChainReader { return new ChainReader().read(this.buf, this.chainStart, this.chainEnd); }
-  get chainIdBytes(): Uint8Array { return bytesAt(this.buf, this.chainIdStart, this.chainIdEnd); }
-  get chainId(): string { return textAt(this.buf, this.chainIdStart, this.chainIdEnd); }
-  get hasChainId(): boolean { return this.chainIdEnd > this.chainIdStart; }
-  get chainConfigJsonBytes(): Uint8Array { return bytesAt(this.buf, this.chainConfigJsonStart, this.chainConfigJsonEnd); }
-  get chainConfigJson(): string { return textAt(this.buf, this.chainConfigJsonStart, this.chainConfigJsonEnd); }
-  get hasChainConfigJson(): boolean { return this.chainConfigJsonEnd > this.chainConfigJsonStart; }
-  get dependsOnBytes(): Uint8Array[] { return mapRanges(this.buf, this.dependsOnStart, this.dependsOnEnd, this.dependsOnCount, bytesAt); }
-  get dependsOn(): string[] { return mapRanges(this.buf, this.dependsOnStart, this.dependsOnEnd, this.dependsOnCount, textAt); }
-  get batchIdBytes(): Uint8Array { return bytesAt(this.buf, this.batchIdStart, this.batchIdEnd); }
-  get batchId(): string { return textAt(this.buf, this.batchIdStart, this.batchIdEnd); }
-  get hasBatchId(): boolean { return this.batchIdEnd > this.batchIdStart; }
-  get idempotencyKeyBytes(): Uint8Array { return bytesAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
-  get idempotencyKey(): string { return textAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
-  get hasIdempotencyKey(): boolean { return this.idempotencyKeyEnd > this.idempotencyKeyStart; }
-  get callbackUrlBytes(): Uint8Array { return bytesAt(this.buf, this.callbackUrlStart, this.callbackUrlEnd); }
-  get callbackUrl(): string { return textAt(this.buf, this.callbackUrlStart, this.callbackUrlEnd); }
-  get hasCallbackUrl(): boolean { return this.callbackUrlEnd > this.callbackUrlStart; }
-  get creatorBytes(): Uint8Array { return bytesAt(this.buf, this.creatorStart, this.creatorEnd); }
-  get creator(): string { return textAt(this.buf, this.creatorStart, this.creatorEnd); }
-  get hasCreator(): boolean { return this.creatorEnd > this.creatorStart; }
-  get flowBytes(): Uint8Array { return bytesAt(this.buf, this.flowStart, this.flowEnd); }
-  get flow(): FlowReader { return new FlowReader().read(this.buf, this.flowStart, this.flowEnd); }
-}
-
-/** Tags of corvo.v1.LifecycleEnqueueItem for the put functions. */
-export const LifecycleEnqueueItemTag = {
-  queue: 10,
-  payloadJson: 18,
-  agent: 26,
-  priority: 802,
-  uniqueKey: 810,
-  uniquePeriod: 816,
-  maxRetries: 824,
-  retryBackoff: 834,
-  retryBaseDelay: 842,
-  retryMaxDelay: 850,
-  scheduledAt: 858,
-  expireAfter: 866,
-  tagsJson: 874,
-  requestId: 882,
-  checkpointJson: 890,
-  parentId: 898,
-  expireAfterMs: 904,
-  retryBaseDelayMs: 912,
-  retryMaxDelayMs: 920,
-  traceparent: 1026,
-  scheduleId: 1034,
-  scheduleSlotMs: 1040,
-  importedHold: 1106,
-  callbackOf: 1410,
-  idempotencyFixed: 1416,
-  stableKey: 1426,
-  codeqCommand: 1434,
-  codeqTraceState: 1442,
-  codeqMaxAttempts: 1448,
-  validateOnly: 1520,
-  chain: 930,
-  chainId: 938,
-  chainStep: 944,
-  chainConfigJson: 954,
-  dependsOn: 962,
-  batchId: 970,
-  delayMs: 976,
-  idempotencyKey: 1050,
-  callbackUrl: 1058,
-  creator: 1162,
-  ignoreMissingDependencies: 1096,
-  flow: 1074,
-  timeLimitMs: 1080,
-} as const;
-
-/** What `encodeLifecycleEnqueueItem` writes. What is absent or zero is not written. */
-export interface LifecycleEnqueueItemInit {
-  queue?: string | Uint8Array;
-  payloadJson?: string | Uint8Array;
-  agent?: AgentConfigInit;
-  priority?: string | Uint8Array;
-  uniqueKey?: string | Uint8Array;
-  uniquePeriod?: number | bigint;
-  maxRetries?: number;
-  retryBackoff?: string | Uint8Array;
-  retryBaseDelay?: string | Uint8Array;
-  retryMaxDelay?: string | Uint8Array;
-  scheduledAt?: TimestampInit;
-  expireAfter?: string | Uint8Array;
-  tagsJson?: string | Uint8Array;
-  requestId?: string | Uint8Array;
-  checkpointJson?: string | Uint8Array;
-  parentId?: string | Uint8Array;
-  expireAfterMs?: number | bigint;
-  retryBaseDelayMs?: number | bigint;
-  retryMaxDelayMs?: number | bigint;
-  traceparent?: string | Uint8Array;
-  scheduleId?: string | Uint8Array;
-  scheduleSlotMs?: number | bigint;
-  importedHold?: string | Uint8Array;
-  callbackOf?: JobBatchInit;
-  idempotencyFixed?: boolean;
-  stableKey?: string | Uint8Array;
-  codeqCommand?: string | Uint8Array;
-  codeqTraceState?: string | Uint8Array;
-  codeqMaxAttempts?: number;
-  validateOnly?: boolean;
-  chain?: ChainInit;
-  chainId?: string | Uint8Array;
-  chainStep?: number;
-  chainConfigJson?: string | Uint8Array;
-  dependsOn?: readonly (string | Uint8Array)[];
-  batchId?: string | Uint8Array;
-  delayMs?: number | bigint;
-  idempotencyKey?: string | Uint8Array;
-  callbackUrl?: string | Uint8Array;
-  creator?: string | Uint8Array;
-  ignoreMissingDependencies?: boolean;
-  flow?: FlowInit;
-  timeLimitMs?: number | bigint;
-}
-
-let agentOfLifecycleEnqueueItem = 0;
-let scheduledAtOfLifecycleEnqueueItem = 0;
-let callbackOfOfLifecycleEnqueueItem = 0;
-let chainOfLifecycleEnqueueItem = 0;
-let flowOfLifecycleEnqueueItem = 0;
-/** Writes the fields of corvo.v1.LifecycleEnqueueItem, without a length before them. */
-export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItemInit): void {
-  if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 10, init.queue);
-  if (init.payloadJson !== undefined && init.payloadJson.length > 0) putStringOrBytes(w, 18, init.payloadJson);
-  if (init.agent !== undefined) {
-    const at = beginMessage(w, 26, agentOfLifecycleEnqueueItem);
-    encodeAgentConfig(w, init.agent);
-    agentOfLifecycleEnqueueItem = endMessage(w, at);
-  }
-  if (init.priority !== undefined && init.priority.length > 0) putStringOrBytes(w, 802, init.priority);
-  if (init.uniqueKey !== undefined && init.uniqueKey.length > 0) putStringOrBytes(w, 810, init.uniqueKey);
-  if (init.uniquePeriod !== undefined && init.uniquePeriod != 0) putInt64OrBigInt(w, 816, init.uniquePeriod);
-  if (init.maxRetries !== undefined) putInt32(w, 824, init.maxRetries);
-  if (init.retryBackoff !== undefined && init.retryBackoff.length > 0) putStringOrBytes(w, 834, init.retryBackoff);
-  if (init.retryBaseDelay !== undefined && init.retryBaseDelay.length > 0) putStringOrBytes(w, 842, init.retryBaseDelay);
-  if (init.retryMaxDelay !== undefined && init.retryMaxDelay.length > 0) putStringOrBytes(w, 850, init.retryMaxDelay);
-  if (init.scheduledAt !== undefined) {
-    const at = beginMessage(w, 858, scheduledAtOfLifecycleEnqueueItem);
-    encodeTimestamp(w, init.scheduledAt);
-    scheduledAtOfLifecycleEnqueueItem = endMessage(w, at);
-  }
-  if (init.expireAfter !== undefined && init.expireAfter.length > 0) putStringOrBytes(w, 866, init.expireAfter);
-  if (init.tagsJson !== undefined && init.tagsJson.length > 0) putStringOrBytes(w, 874, init.tagsJson);
-  if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
-  if (init.checkpointJson !== undefined && init.checkpointJson.length > 0) putStringOrBytes(w, 890, init.checkpointJson);
-  if (init.parentId !== undefined && init.parentId.length > 0) putStringOrBytes(w, 898, init.parentId);
-  if (init.expireAfterMs !== undefined && init.expireAfterMs != 0) putInt64OrBigInt(w, 904, init.expireAfterMs);
-  if (init.retryBaseDelayMs !== undefined && init.retryBaseDelayMs != 0) putInt64OrBigInt(w, 912, init.retryBaseDelayMs);
-  if (init.retryMaxDelayMs !== undefined && init.retryMaxDelayMs != 0) putInt64OrBigInt(w, 920, init.retryMaxDelayMs);
-  if (init.chain !== undefined) {
-    const at = beginMessage(w, 930, chainOfLifecycleEnqueueItem);
-    encodeChain(w, init.chain);
-    chainOfLifecycleEnqueueItem = endMessage(w, at);
-  }
-  if (init.chainId !== undefined && init.chainId.length > 0) putStringOrBytes(w, 938, init.chainId);
-  if (init.chainStep !== undefined) putInt32(w, 944, init.chainStep);
-  if (init.chainConfigJson !== undefined && init.chainConfigJson.length > 0) putStringOrBytes(w, 954, init.chainConfigJson);
-  if (init.dependsOn !== undefined) for (const one of init.dependsOn) putStringOrBytes(w, 962, one);
-  if (init.batchId !== undefined && init.batchId.length > 0) putStringOrBytes(w, 970, init.batchId);
-  if (init.delayMs !== undefined && init.delayMs != 0) putInt64OrBigInt(w, 976, init.delayMs);
-  if (init.traceparent !== undefined && init.traceparent.length > 0) putStringOrBytes(w, 1026, init.traceparent);
-  if (init.scheduleId !== undefined && init.scheduleId.length > 0) putStringOrBytes(w, 1034, init.scheduleId);
-  if (init.scheduleSlotMs !== undefined && init.scheduleSlotMs != 0) putInt64OrBigInt(w, 1040, init.scheduleSlotMs);
-  if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 1050, init.idempotencyKey);
-  if (init.callbackUrl !== undefined && init.callbackUrl.length > 0) putStringOrBytes(w, 1058, init.callbackUrl);
-  if (init.flow !== undefined) {
-    const at = beginMessage(w, 1074, flowOfLifecycleEnqueueItem);
-    encodeFlow(w, init.flow);
-    flowOfLifecycleEnqueueItem = endMessage(w, at);
-  }
-  if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
-  if (init.ignoreMissingDependencies !== undefined && init.ignoreMissingDependencies) putBool(w, 1096, init.ignoreMissingDependencies);
-  if (init.importedHold !== undefined && init.importedHold.length > 0) putStringOrBytes(w, 1106, init.importedHold);
-  if (init.creator !== undefined && init.creator.length > 0) putStringOrBytes(w, 1162, init.creator);
-  if (init.callbackOf !== undefined) {
-    const at = beginMessage(w, 1410, callbackOfOfLifecycleEnqueueItem);
-    encodeJobBatch(w, init.callbackOf);
-    callbackOfOfLifecycleEnqueueItem = endMessage(w, at);
-  }
-  if (init.idempotencyFixed !== undefined && init.idempotencyFixed) putBool(w, 1416, init.idempotencyFixed);
-  if (init.stableKey !== undefined && init.stableKey.length > 0) putStringOrBytes(w, 1426, init.stableKey);
-  if (init.codeqCommand !== undefined && init.codeqCommand.length > 0) putStringOrBytes(w, 1434, init.codeqCommand);
-  if (init.codeqTraceState !== undefined && init.codeqTraceState.length > 0) putStringOrBytes(w, 1442, init.codeqTraceState);
-  if (init.codeqMaxAttempts !== undefined && init.codeqMaxAttempts !== 0) putUint32(w, 1448, init.codeqMaxAttempts);
-  if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
 /** Reads corvo.v1.LifecycleStreamResponse. */

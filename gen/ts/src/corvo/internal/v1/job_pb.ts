@@ -1033,7 +1033,7 @@ export type ArchivedJob = Message<"corvo.internal.v1.ArchivedJob"> & {
   queue: Uint8Array;
 
   /**
-   * The EnqueueRequest or LifecycleEnqueueItem, as received.
+   * The EnqueueRequest, as received.
    *
    * @generated from field: bytes request = 5;
    */
