@@ -99,8 +99,6 @@ function completeTarget(request: { scope?: string; target?: string }): string {
   if (request.scope === "global") request.target ||= "*";
   const { scope, target } = request;
   if (!target) throw usageFailure(`a ${scope} budget needs a target`, "corvo budget set queue emails.send --daily 10");
-  if (scope === "tag" && !/^[^:]+:/.test(target))
-    throw usageFailure(`the target of a tag budget must be key:value, not "${target}"`, "for example tenant:acme");
   return target;
 }
 
