@@ -1,5 +1,6 @@
 // Compares a job with what a person saw before they decided on an action. The leader does this before it logs the action,
-// and the engine then checks again that the job's state has not changed.
+// and the engine then checks again that the job's state has not changed. The engine does not check the queue, so the
+// leader runs the requests for one job one at a time.
 
 import { type DescMessage, type DescMethodUnary, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { timestampMs } from "@bufbuild/protobuf/wkt";
@@ -7,8 +8,9 @@ import type { HandlerContext } from "@connectrpc/connect";
 import { type JobRecord, jobStateNames } from "@corvo/engine";
 import type { SeenJob } from "@corvo/gen/corvo/v1/job_pb.js";
 import { findVerb, quoted } from "@corvo/protocol";
-import { rejected } from "@corvo/transport";
+import { type Call, rejected } from "@corvo/transport";
 import { callOf } from "../util/call-context.js";
+import { turnsByKey } from "../util/in-turn.js";
 import { checkAccessUnchanged } from "./changes.js";
 import { command } from "./commands.js";
 import { callerOf } from "./context.js";
@@ -33,6 +35,9 @@ interface JobRequest {
   ifState?: string[];
 }
 
+/** All methods of a shard share their turns. */
+const turns = new WeakMap<RpcDeps["replica"], ReturnType<typeof turnsByKey>>();
+
 /** Returns the handler of a command for one job, whose request can have the field `seen`. */
 export function commandIfAsSeen<I extends DescMessage, O extends DescMessage>(
   deps: RpcDeps,
@@ -40,10 +45,12 @@ export function commandIfAsSeen<I extends DescMessage, O extends DescMessage>(
 ) {
   const run = command(deps, method);
   const verb = findVerb(method)!;
-  return async (request: MessageShape<I> & JobRequest, context: HandlerContext): Promise<MessageShape<O>> => {
+  const inTurn = turns.getOrInsertComputed(deps.replica, turnsByKey);
+
+  /** Returns the request for the log, or throws if the job has changed. */
+  async function checked(request: MessageShape<I> & JobRequest, call: Call): Promise<MessageShape<I>> {
     const { jobId, seen } = request;
-    if (seen === undefined) return await run(request, context);
-    const call = callOf(context);
+    if (seen === undefined) return request;
     const logged = { ...request, seen: undefined };
     if (logged.ifState?.length === 0 && seen.state !== "") logged.ifState = [seen.state];
     const job = await findJob(deps, call, jobId);
@@ -54,7 +61,14 @@ export function commandIfAsSeen<I extends DescMessage, O extends DescMessage>(
       const message = `Job "${jobId}" was left alone, because ${change}. Look at it again.`;
       throw rejected("WRONG_STATE", message, { field: "seen" });
     }
-    checkAccessUnchanged(deps, call);
-    return await run(logged, context);
-  };
+    return logged;
+  }
+
+  return (request: MessageShape<I> & JobRequest, context: HandlerContext): Promise<MessageShape<O>> =>
+    inTurn(request.jobId, async () => {
+      const call = callOf(context);
+      const logged = await checked(request, call);
+      checkAccessUnchanged(deps, call);
+      return await run(logged, context);
+    });
 }
