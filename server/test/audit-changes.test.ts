@@ -1,5 +1,6 @@
 // What the audit log says about a change: the old and new values, the namespace, and never a secret.
-import { describe, expect, it } from "vitest";
+import { outcomeUnknown, Replica } from "@corvo/replica";
+import { describe, expect, it, vi } from "vitest";
 import { AuthServer, admin, as } from "./auth-server.js";
 import { withoutSearch } from "./small-files.js";
 import { apart, oneShard } from "./tenant-layouts.js";
@@ -11,6 +12,7 @@ interface Change {
   after: string;
 }
 
+const text = ({ part, field, before, after }: Change) => `${part ? `${part} ` : ""}${field}: ${before} > ${after}`;
 const repeat = "repeated request, applied only once";
 
 describe.each([oneShard, apart])("$name", (layout) => {
@@ -25,7 +27,6 @@ describe.each([oneShard, apart])("$name", (layout) => {
     const { status, json } = await call(method, path, body, who);
     expect(status, JSON.stringify(json)).toBeLessThan(300);
     const [entry] = await entries("limit=1");
-    const text = ({ part, field, before, after }: Change) => `${part ? `${part} ` : ""}${field}: ${before} > ${after}`;
     return { ...entry, changes: entry.changes?.map(text), response: json };
   }
   const changes = async (...request: Parameters<typeof audited>) => (await audited(...request)).changes;
@@ -54,6 +55,42 @@ describe.each([oneShard, apart])("$name", (layout) => {
     expect(await changes("POST", "/queues/q/weight", { group: "g", weight: 4 })).toEqual(["g weight: 1 > 4"]);
     expect(await changes("POST", "/queues/q/pause", {})).toEqual(["paused: false > true"]);
     expect(await changes("POST", "/queues/q/pause", {})).toBeUndefined();
+  });
+
+  it.each([
+    ["default", admin],
+    ["acme", inAcme],
+  ])("has the values of a setting whose name starts with its namespace %s", async (namespace, who) => {
+    const name = `${namespace}::z`;
+    const job = { queue: "z" };
+    for (const [method, path, body] of [
+      ["POST", `/queues/${name}/concurrency`, { max: 3 }],
+      ["POST", `/queues/${name}/pause`, {}],
+      ["POST", `/queues/${name}/weight`, { group: "g", weight: 2 }],
+      ["POST", "/budgets", { scope: "queue", target: name, daily_usd: 5 }],
+      ["POST", "/schedules", { name, cron: "@daily", job }],
+      ["POST", `/schedules/${name}/pause`, {}],
+      ["DELETE", `/schedules/${name}`, undefined],
+    ] as const)
+      expect.soft(await changes(method, path, body, who), `${method} ${path}`).toBeDefined();
+  });
+
+  it.each([
+    ["after", ["max_concurrency: 1 > 2"]],
+    ["before", ["max_concurrency: 1 > (unknown)"]],
+  ])("has the values of a change whose outcome is lost %s this node applies it", async (when, expected) => {
+    const path = `/queues/lost-${when}/concurrency`;
+    await audited("POST", path, { max: 1 });
+    const { submit } = Replica.prototype;
+    const lost = vi.spyOn(Replica.prototype, "submit").mockImplementationOnce(function (this: Replica, command, reply) {
+      const lose = () => reply.reject(outcomeUnknown());
+      if (when === "before") lose();
+      else submit.call(this, command, { ...reply, respond: lose });
+    });
+    const { json } = await call("POST", path, { max: 2 }, inAcme).finally(() => lost.mockRestore());
+    expect(json.reason).toBe("OUTCOME_UNKNOWN");
+    const [entry] = await entries("limit=1");
+    expect(entry.changes?.map(text)).toEqual(expect.arrayContaining(expected));
   });
 
   it("follows concurrent changes of one setting from value to value", async () => {

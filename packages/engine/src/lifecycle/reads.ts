@@ -853,8 +853,8 @@ export class JobReads {
   /** Finds a queue by the name that the tenant uses for it. */
   protected queueNamed(name: string | Uint8Array): Queue | undefined {
     const { state, tenant } = this;
-    if (typeof name === "string" && tenant.allNamespaces) return state.queues.byName.get(name);
-    return findQueueNamed(state, tenant, name);
+    const exact = typeof name === "string" && tenant.allNamespaces ? state.queues.byName.get(name) : undefined;
+    return exact ?? findQueueNamed(state, tenant, name);
   }
 
   private rowOf({ createdMs, seq40 }: ParsedId): number {

@@ -5,7 +5,7 @@
 import { type DescMethod, type Message, toBinary } from "@bufbuild/protobuf";
 import type { Interceptor, UnaryRequest } from "@connectrpc/connect";
 import { findVerb, quoted } from "@corvo/protocol";
-import { type Call, rejected } from "@corvo/transport";
+import { type Call, RpcError, rejected } from "@corvo/transport";
 import type { ChangedSetting } from "../../auth/audit-log.js";
 import { frozen, principalOf } from "../../auth/principal.js";
 import { changedSettings, checkAccessUnchanged } from "../../rpc/changes.js";
@@ -13,6 +13,7 @@ import { callerOf, readsOf } from "../../rpc/context.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import { belongsToServer } from "../../shards/methods.js";
 import { callIn } from "../../util/call-context.js";
+import { turnsByKey } from "../../util/in-turn.js";
 import type { ServiceDeps } from "../services/deps.js";
 import { assertNamesNoPattern } from "./queue-names.js";
 import { type Reader, type Setting, targets } from "./targets.js";
@@ -22,21 +23,7 @@ import { actualText, shownText, type Values, valuesOf, versionOf } from "./value
 const noVersion = "none";
 
 export function settingChanges(deps: ServiceDeps, ofServer: RpcDeps): Interceptor {
-  /** For each setting that is being changed, a promise that resolves when its last waiting change has ended. */
-  const lastChanges = new Map<string, Promise<void>>();
-
-  async function inTurn<T>(key: string, change: () => Promise<T>): Promise<T> {
-    const earlier = lastChanges.get(key);
-    const { promise, resolve } = Promise.withResolvers<void>();
-    lastChanges.set(key, promise);
-    try {
-      if (earlier !== undefined) await earlier;
-      return await change();
-    } finally {
-      if (lastChanges.get(key) === promise) lastChanges.delete(key);
-      resolve();
-    }
-  }
+  const inTurn = turnsByKey();
 
   return (next) => (request) => {
     const read = targets.get(request.method);
@@ -62,10 +49,15 @@ export function settingChanges(deps: ServiceDeps, ofServer: RpcDeps): Intercepto
         await next(request);
         throw refusal;
       }
-      const response = await next(request);
       // The change can have given the caller's namespace its number, so the engine is asked for the tenant again.
-      const after = read({ ...reader, reads: readsOf(deps, call) }, request.message, response.message as Message);
-      changedSettings.getOrInsert(call, differences(before, after ?? []));
+      const readAfter = (response?: Message) =>
+        read({ ...reader, reads: readsOf(deps, call) }, request.message, response);
+      const response = await next(request).catch((thrown) => {
+        if (thrown instanceof RpcError && thrown.reason === "OUTCOME_UNKNOWN")
+          changedSettings.getOrInsert(call, possibleDifferences(before, readAfter() ?? before));
+        throw thrown;
+      });
+      changedSettings.getOrInsert(call, differences(before, readAfter(response.message as Message) ?? []));
       return response;
     };
 
@@ -132,4 +124,18 @@ function differences(before: readonly Setting[], after: readonly Setting[]): Cha
     byNamespace.getOrInsert(namespace, { namespace, subject, subjectName, changes: [] }).changes.push(...changes);
   }
   return [...byNamespace.values()];
+}
+
+/**
+ * Returns the changes of a request whose outcome is unknown. If this node has not applied it, the next leader still may,
+ * so the old values are recorded without new ones.
+ */
+function possibleDifferences(before: readonly Setting[], after: readonly Setting[]): ChangedSetting[] {
+  const applied = differences(before, after);
+  if (applied.some(({ changes }) => changes.length > 0)) return applied;
+  const unknown = before.map((setting) => {
+    const fields = Object.entries(allValues(setting)).filter(([, value]) => actualText(value) !== "");
+    return { ...setting, values: Object.fromEntries(fields.map(([field]) => [field, "(unknown)"])) };
+  });
+  return differences(before, unknown);
 }
