@@ -139,3 +139,23 @@ describe("the last admin key", () => {
     expect((await revoke(key, key)).status).toBe(200);
   });
 });
+
+describe("a webhook's version", () => {
+  const hook = { id: "signed", url: "https://example.com/" };
+  const save = async (more: object) => (await server.rest.post("webhooks", { ...hook, ...more })).json;
+  const version = async () => /"id":"signed".*?"version":"(\w+)"/.exec((await server.rest.get("webhooks")).text)![1];
+
+  it("changes with its secret", async () => {
+    await save({ secret: "first", enabled: false });
+    const expected_version = await version();
+    expect(await save({ secret: "second", expected_version })).toMatchObject({ status: "ok" });
+    expect(await save({ secret: "third", expected_version })).toMatchObject({ reason: "SETTING_CHANGED" });
+  });
+
+  it("changes when a colleague disables it again", async () => {
+    await save({ enabled: false });
+    const expected_version = await version();
+    for (const enabled of [true, false]) await save({ enabled });
+    expect(await save({ enabled: true, expected_version })).toMatchObject({ reason: "SETTING_CHANGED" });
+  });
+});

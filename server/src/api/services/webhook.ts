@@ -28,6 +28,7 @@ import { type Shard, sumOver } from "../../shards/shard.js";
 import { copiesOf, failingSinceMs, withCopies } from "../../shards/webhook-copies.js";
 import { callOf } from "../../util/call-context.js";
 import { toRpcError } from "../../util/messages.js";
+import { versionOf } from "../settings/values.js";
 import type { ServiceDeps } from "./deps.js";
 import { inAllShards } from "./server-settings.js";
 
@@ -38,7 +39,7 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
     listWebhooks: (_request, context) => ({
       webhooks: readsOf(deps, callOf(context))
         .webhooks()
-        .map((hook) => webhookMessage(deps, withCopies(deps.shards, hook))),
+        .map((hook) => webhookMessage(deps, hook)),
     }),
     async setWebhook(request, context) {
       assertMayChange(deps, callOf(context), request.id);
@@ -88,16 +89,13 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
       const who = principalOf(callOf(context));
       const dead = state === "" ? undefined : state === "dead";
       const max = offset + pageSize(limit, 100);
+      const isShown = (queue: string): boolean => who?.ownsServerSettings || queue === "" || mayKnowQueue(who, queue);
       const copies = copiesOf(deps.shards, hook);
       const all = [{ shard: deps.shard, hook }, ...copies].flatMap((one) =>
-        one.shard.replica.engine.webhookDeliveries(one.hook.serial, dead, max),
+        one.shard.replica.engine.webhookDeliveries(one.hook.serial, dead, max, isShown),
       );
       if (copies.length > 0) all.sort((a, b) => a.atMs - b.atMs).splice(max);
-      const page = all.slice(offset);
-      const shown = who?.ownsServerSettings
-        ? page
-        : page.filter(({ queue }) => queue === "" || mayKnowQueue(who, queue));
-      return { deliveries: shown.map((delivery) => deliveryMessage(hook, delivery)) };
+      return { deliveries: all.slice(offset).map((delivery) => deliveryMessage(hook, delivery)) };
     },
   };
 };
@@ -126,9 +124,9 @@ function differingSpelling({ secret, validateOnly }: SetWebhookRequest): string 
 }
 
 /** Builds the API message for a webhook. The message never includes the webhook's signing secret. */
-export function webhookMessage({ shard, shards }: ServiceDeps, hook: WebhookRecord): Webhook {
-  const { secret, lastStatus, lastMs, ...shown } = hook;
-  return toMessage(WebhookSchema, {
+export function webhookMessage({ shard, shards, guard }: ServiceDeps, hook: WebhookRecord): Webhook {
+  const { secret, lastStatus, lastMs, ...shown } = withCopies(shards, hook);
+  const message = toMessage(WebhookSchema, {
     ...shown,
     version: undefined,
     hasSecret: secret !== "" || hook.url === "",
@@ -136,6 +134,11 @@ export function webhookMessage({ shard, shards }: ServiceDeps, hook: WebhookReco
     lastStatusCode: lastStatus,
     lastDeliveryMs: lastMs,
   });
+  // The revision rises whenever someone enables or disables the webhook. The server's key goes into the digest, so that
+  // nobody can test guesses of the secret against the version.
+  const unlisted = guard.signing.derive(JSON.stringify(["webhook version", hook.id, hook.revision, secret]));
+  message.version = versionOf(message, unlisted.toString("hex"));
+  return message;
 }
 
 function deliveryMessage(hook: WebhookRecord, delivery: WebhookDeliveryRecord): WebhookDelivery {

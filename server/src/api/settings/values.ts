@@ -94,9 +94,14 @@ export const hasVersion = ({ typeName }: DescMessage): boolean => kinds.has(type
 /** Returns the values of a message for which `hasVersion` is true. */
 export const valuesOf = (message: Message): Values => kinds.get(message.$typeName)!(message);
 
-export function versionOf(message: Message): string {
+/**
+ * Returns a setting's version. If that also depends on something that the message lacks, such as a secret, the code that
+ * builds the message passes it as `unlisted`, and stores the result in the message.
+ */
+export function versionOf(message: Message & { version?: string }, unlisted = ""): string {
+  if (message.version) return message.version;
   const values = Object.entries(valuesOf(message)).map(([name, value]) => [name, actualText(value)]);
-  return hash("sha256", JSON.stringify(values)).slice(0, 16);
+  return hash("sha256", JSON.stringify(values) + unlisted).slice(0, 16);
 }
 
 /** Each resource is a value of its own, so that a change to a large role shows only what has changed. */

@@ -121,15 +121,28 @@ export const webhooks = defineFeature({
     /** Returns the webhooks that the tenant may see, oldest first, including their secrets. */
     webhooks: (s, tenant): WebhookRecord[] =>
       visibleRows(s, webhookTable, tenant).map((row) => readWebhook(s, tenant, row)),
-    /** Returns a webhook's pending deliveries, its dead letters, or both if `dead` is undefined, oldest first. */
-    webhookDeliveries(s, _tenant, serial: number, dead: boolean | undefined, max: number): WebhookDeliveryRecord[] {
+    /**
+     * Returns a webhook's pending deliveries, its dead letters, or both if `dead` is undefined, oldest first. `isShown`
+     * selects them by the full name of their queue.
+     */
+    webhookDeliveries(
+      s,
+      _tenant,
+      serial: number,
+      dead: boolean | undefined,
+      max: number,
+      isShown?: (queue: string) => boolean,
+    ): WebhookDeliveryRecord[] {
       const webhook = webhookTable.bySerial(s, serial);
       if (webhook === undefined) return [];
-      const deadLetters = dead === false ? [] : deadLettersOf(s, webhook);
+      const isWanted = (delivery: DeliveryRow): boolean => isShown?.(readDeliveryText(delivery).queue) ?? true;
+      const deadLetters = dead === false ? [] : deadLettersOf(s, webhook).filter(isWanted);
       // The counter ends the search, which would otherwise pass the whole backlog of other webhooks.
       const pending = deliveriesOf(s, serial)
         .filter((delivery) => !delivery.dead)
-        .take(dead ? 0 : Math.min(max, webhook.pending));
+        .take(dead ? 0 : webhook.pending)
+        .filter(isWanted)
+        .take(max);
       const found = [...deadLetters, ...pending].sort((a, b) => a.serial - b.serial);
       return found.slice(0, max).map((delivery) => readDelivery(s, delivery));
     },
