@@ -144,3 +144,10 @@ test("deleting signals fails if more have arrived than were seen", async () => {
   expect(await remove(1)).toMatchObject({ reason: "SCOPE_CHANGED" });
   expect(await remove(2)).toMatchObject({ deleted: 2 });
 });
+
+test("of several people who move a job at once, only one does", async () => {
+  const jobId = await rest.add("contested");
+  const move = (queue: string) => server.rpc.job.moveJob({ jobId, queue, seen: { queue: "contested" } });
+  const moves = await Promise.allSettled(["left", "right", "up"].map(move));
+  expect(moves.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected", "rejected"]);
+});

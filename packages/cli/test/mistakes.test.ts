@@ -39,7 +39,6 @@ test("what cannot be meant is refused before anything is asked or sent", async (
     [`bulk delete --where 'queue:"" state:dead' --yes`, "queue is empty"],
     ["list --queue ''", "--queue is empty"],
     ["budget set queue --daily 2", "needs a target"],
-    ["budget set tag acme --daily 2", "key:value"],
     ["context set x --servers ftp://x", "--servers"],
     ["destroy q", "--confirm"],
     ["run -q 'mail.*' -- true", "wildcards are not supported"],
@@ -65,6 +64,11 @@ test("everything together needs no target", async () => {
   expect(await corvo("budget set global --daily 25")).toMatchObject({ code: 0, out: "Budget set for global:*\n" });
   expect(JSON.parse(server.seen.at(-1)!.body)).toMatchObject({ scope: "global", target: "*" });
   expect(await corvo("budget delete global")).toMatchObject({ code: 0, out: "Budget deleted for global:*\n" });
+});
+
+test("an old budget whose tag is not key:value can be deleted", async () => {
+  server.on("DELETE /api/v1/budgets/tag/acme", 200, { status: "deleted" });
+  expect(await corvo("budget delete tag acme")).toMatchObject({ code: 0, out: "Budget deleted for tag:acme\n" });
 });
 
 test("setting a budget says which earlier spending it does not count", async () => {
