@@ -146,3 +146,22 @@ test("errors from before an upgrade are regrouped, and an old group's ID selects
   await kill(server, [outage]);
   expect((await groupsOf(server))[0]).toMatchObject({ id: having(outage).id, dead: 3 });
 });
+
+test("a group has no differences from completed jobs while no job has completed", async () => {
+  const server = await serve(withSearch);
+  await kill(server, [outage, outage]);
+  const [{ id }] = await groupsOf(server);
+  expect((await server.rest.get(`errors/${id}/compare`)).json).toMatchObject({ facts: [], failed: 2, completed: 0 });
+});
+
+test("a preview and a dry run count only the jobs that a retry then changes", async () => {
+  const server = await serve(withSearch);
+  const [replaced, plain] = await kill(server, [outage, outage]);
+  expect((await server.rest.post(`jobs/${replaced}/retry`, { as_new: true })).status).toBe(200);
+  const request = { action: "retry", filter: { state: ["dead"] } };
+  const post = async (path: string, more = {}) => (await server.rest.post(path, { ...request, ...more })).json;
+  expect(await post("jobs/bulk/preview")).toMatchObject({ count: 2, eligible: 1, sample: [plain, replaced] });
+  const outcome = { affected: 1, skipped: { wrong_state: 1 } };
+  expect(await post("jobs/bulk", { validate_only: true })).toMatchObject(outcome);
+  expect(await post("jobs/bulk")).toMatchObject(outcome);
+});

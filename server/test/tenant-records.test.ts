@@ -49,7 +49,11 @@ describe.each(layouts)("$name", (layout) => {
     await fail("evil", "q", forged, { card: "own" });
     for (let i = 0; i < 3; i++) await fail("acme", "pay", "card declined", { card: "secret" });
     const compared = async (namespace: string): Promise<string> => {
-      const last = (await call("POST", "/enqueue", { queue: "own" }, keys[namespace])).headers.get("corvo-log-index");
+      const post = (path: string, body: object) => call("POST", path, body, keys[namespace]);
+      const queue = namespace === "acme" ? "pay" : "q";
+      await post("/enqueue", { queue });
+      const { job_id } = (await post("/fetch", { queues: [queue], worker_id: "w" })).json;
+      const last = (await post(`/ack/${job_id}`, {})).headers.get("corvo-log-index");
       const { json } = await call("GET", `/errors/${id}/compare?min_index=${last}`, undefined, keys[namespace]);
       return JSON.stringify(json);
     };

@@ -53,7 +53,8 @@ export function compareGroup(
   const completed = sharesOf(rows(`INDEXED BY jobs_queue WHERE ${ofQueue} AND j.state = ${JobState.completed}`, queue));
   const facts = [...failed.shares]
     .map(([key, share]) => ({ key, failed: share, completed: completed.shares.get(key) ?? 0 }))
-    .filter((one) => one.failed - one.completed >= differenceMin)
+    // Without completed jobs, every value would look like a difference.
+    .filter((one) => completed.jobs > 0 && one.failed - one.completed >= differenceMin)
     .sort((a, b) => b.failed - b.completed - (a.failed - a.completed) || (a.key < b.key ? -1 : 1))
     .slice(0, factsMax)
     .map(({ key, ...shares }) => {

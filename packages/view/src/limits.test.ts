@@ -64,7 +64,8 @@ test.each([
 
 test("a comparison leaves out values with long names", () => {
   const longest = "k".repeat(128 - "payload.".length);
-  const { searcher } = viewOf([{ [longest]: 1, [`${longest}k`]: 1, ["n".repeat(1000)]: { a: 1 } }]);
+  const { db, searcher } = viewOf([{ [longest]: 1, [`${longest}k`]: 1, ["n".repeat(1000)]: { a: 1 } }, {}]);
+  db.exec("UPDATE jobs SET state = 4, priority = 1, cause = NULL WHERE seq = 2");
   const { facts } = fromBinary(CompareErrorGroupResponseSchema, searcher.compare("g", "q", 1));
   expect(facts.map(({ name }) => name)).toEqual([`payload.${longest}`, "priority"]);
 });

@@ -29,7 +29,7 @@ import {
 } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { type Call, rejected, Turn } from "@corvo/transport";
-import { damagedJobsMax, type Selection } from "@corvo/view";
+import { damagedJobsMax } from "@corvo/view";
 import { fullName, ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import type { Chosen } from "../../features/bulk/by-ids.js";
@@ -45,7 +45,7 @@ import {
 } from "../../features/bulk/choose.js";
 import { type BulkWork, Outcome, runChunk } from "../../features/bulk/chunks.js";
 import { describeAction, describeCounts } from "../../features/bulk/describe.js";
-import { type Action, countDryRun, eligibility } from "../../features/bulk/dry-run.js";
+import { countDryRun, countEligible } from "../../features/bulk/dry-run.js";
 import { Previews, previewMs } from "../../features/bulk/previews.js";
 import { progressOf, taskMessage } from "../../features/bulk/progress.js";
 import { queuesOfJobs } from "../../features/bulk/queues.js";
@@ -63,7 +63,6 @@ import type { ServiceDeps } from "./deps.js";
 
 /** An operation on more jobs than this runs in the background. */
 const synchronousJobsMax = 10_000;
-const sampleMax = 20;
 /**
  * One `ListBulkItems` request scans about this many jobs at most. If that does not fill the page, the response has a
  * `cursor` from which the client can continue.
@@ -321,14 +320,14 @@ async function preview(
   if (!Object.hasOwn(bulkActions, action)) throw unknownAction(action);
   const { lastFence } = deps.replica.engine;
   const selection = await select(deps, call, action, filter ?? create(SearchFilterSchema), Number(minIndex));
-  const eligible = await countEligible(deps, call, selection, { action, force });
+  const counted = await countEligible(call, readsOf(deps, call), deps.replica.archive, { action, force }, selection);
   const errorMessages = filter?.errorGroup ? await frequentErrorMessages(deps, call, filter) : [];
   const nowMs = deps.clock.nowMs();
   setLogIndex(call, selection.index);
   return {
     errorMessages,
     count: BigInt(selection.seqs.length),
-    eligible: BigInt(eligible),
+    ...counted,
     damagedJobIds: selection.damagedJobIds,
     token: deps.previews.keep({ ...selection, action, lastFence }, whoSeesThis(call), nowMs),
     expiresAt: timestamp(nowMs + previewMs),
@@ -338,26 +337,8 @@ async function preview(
       count: BigInt(count),
       holdKind,
     })),
-    sample: Array.from(selection.seqs.subarray(0, sampleMax), (seq, i) => formatJobId(selection.created[i], seq)),
     logIndex: BigInt(selection.index),
   };
-}
-
-/** Counts the selected jobs that the action would change. */
-async function countEligible(
-  deps: BulkContext,
-  call: Call,
-  { seqs, states }: Selection,
-  action: Action,
-): Promise<number> {
-  const isEligible = eligibility(readsOf(deps, call), action);
-  const turn = new Turn(principalOf(call));
-  let count = 0;
-  for (let i = 0; i < seqs.length; i++) {
-    if (isEligible(seqs[i], states[i])) count++;
-    if (i % bulkBlockJobs === 0) await turn.end();
-  }
-  return count;
 }
 
 /** Returns one page of a bulk task's jobs, each with the outcome of the action for that job. */

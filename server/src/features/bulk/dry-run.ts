@@ -1,10 +1,13 @@
 // Counts the jobs that a bulk action would change or skip, without changing anything. The count considers only each
-// job's state, its holds, and whether it is a workflow whose work the action would leave in place.
+// job's state, its holds, whether it can run again, and whether it is a workflow whose work the action would leave in
+// place.
 
 import { JobState, type Reads } from "@corvo/engine";
-import { bulkFits } from "@corvo/protocol";
+import { bulkBlockJobs, bulkFits, formatJobId, isRefusal, parseJobId } from "@corvo/protocol";
 import type { FinishedJobs } from "@corvo/replica";
-import type { Call } from "@corvo/transport";
+import { type Call, Turn } from "@corvo/transport";
+import type { Selection } from "@corvo/view";
+import { principalOf } from "../../auth/principal.js";
 import type { Chosen } from "./by-ids.js";
 import { eachJob } from "./each-job.js";
 
@@ -14,13 +17,20 @@ import { eachJob } from "./each-job.js";
  */
 const actionsOnHolds: readonly string[] = ["cancel", "hold", "approve", "reject"];
 
+/** The bulk actions that run a job again, which its history can rule out. */
+const actionsThatRerun: readonly string[] = ["retry", "requeue"];
+/** A preview reads the histories of this many jobs, so that it stays fast. It judges the others by their states. */
+const historiesMax = 10_000;
+/** The number of job IDs that a preview returns as examples. */
+const sampleMax = 20;
+
 export interface Action {
   action: string;
   force: boolean;
 }
 
 /** Returns a test of whether a bulk action would change the job with a sequence number and a state. */
-export function eligibility(reads: Reads, action: Action): (seq: number, state: number) => boolean {
+function eligibility(reads: Reads, action: Action): (seq: number, state: number) => boolean {
   const kept = action.action === "delete" && !action.force ? reads.keptChildren() : undefined;
   // Retention also keeps some completed children, but a deletion needs no force for them.
   return (seq, state) => (state === JobState.completed || !kept?.has(seq)) && allows(reads, action, seq, state);
@@ -32,13 +42,51 @@ function allows(reads: Reads, { action, force }: Action, seq: number, state: num
   return force || (action !== "cancel" && action !== "delete") || !reads.needsForce(seq, action);
 }
 
+/** Reports whether a job can never continue, for example because it has rolled back or a new job has replaced it. */
+function cannotRunAgain(reads: Reads, id: string, archived?: Uint8Array): boolean {
+  const options = { asNew: false, fromStep: "" };
+  const preview = archived ? reads.previewRetry(archived, options) : reads.previewLiveRetry(parseJobId(id)!, options);
+  return preview !== undefined && isRefusal(preview);
+}
+
+/** Counts the jobs of a preview that the action would change. The sample has the IDs of those before any others. */
+export async function countEligible(
+  call: Call,
+  reads: Reads,
+  archive: FinishedJobs,
+  action: Action,
+  { seqs, created, states }: Selection,
+): Promise<{ eligible: bigint; sample: string[] }> {
+  const spent = new Set<number>();
+  if (actionsThatRerun.includes(action.action)) {
+    const first = { seqs: seqs.subarray(0, historiesMax), times: created };
+    await eachJob(call, reads, archive, first, ({ id }, i, archived) => {
+      if (cannotRunAgain(reads, id, archived)) spent.add(i);
+    });
+  }
+  const isEligible = eligibility(reads, action);
+  const turn = new Turn(principalOf(call));
+  const changedIds: string[] = [];
+  const skippedIds: string[] = [];
+  let eligible = 0;
+  for (let i = 0; i < seqs.length; i++) {
+    const isChanged = !spent.has(i) && isEligible(seqs[i], states[i]);
+    if (isChanged) eligible++;
+    const ids = isChanged ? changedIds : skippedIds;
+    if (ids.length < sampleMax) ids.push(formatJobId(created[i], seqs[i]));
+    if (i % bulkBlockJobs === 0) await turn.end();
+  }
+  return { eligible: BigInt(eligible), sample: [...changedIds, ...skippedIds].slice(0, sampleMax) };
+}
+
 export async function countDryRun(call: Call, reads: Reads, archive: FinishedJobs, action: Action, chosen: Chosen) {
   const { seqs, states, unknown } = chosen;
   const isEligible = eligibility(reads, action);
   let found = 0;
   let affected = 0;
-  await eachJob(call, reads, archive, chosen, ({ state }, i) => {
+  await eachJob(call, reads, archive, chosen, ({ id, state }, i, archived) => {
     found++;
+    if (actionsThatRerun.includes(action.action) && cannotRunAgain(reads, id, archived)) return;
     if (isEligible(seqs[i], state) && (states === undefined || states[i] === state)) affected++;
   });
   const skipped = Object.entries({ not_found: unknown + seqs.length - found, wrong_state: found - affected });

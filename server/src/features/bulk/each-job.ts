@@ -9,15 +9,15 @@ import { cancelledByClient } from "../../rpc/long-requests.js";
 import type { Chosen } from "./by-ids.js";
 
 /**
- * Calls `visit` with each job and its index in `seqs`. It leaves out the jobs that are missing or damaged, and
- * rejects if the caller disconnects.
+ * Calls `visit` with each job, its index in `seqs`, and its record if it is in the archive. It leaves out the jobs that
+ * are missing or damaged, and rejects if the caller disconnects.
  */
 export async function eachJob(
   call: Call,
   reads: Reads,
   archive: FinishedJobs,
-  { seqs, times }: Chosen,
-  visit: (job: JobRecord, i: number) => void,
+  { seqs, times }: Pick<Chosen, "seqs" | "times">,
+  visit: (job: JobRecord, i: number, archived?: Uint8Array) => void,
 ): Promise<void> {
   const turn = new Turn(principalOf(call));
   for (let from = 0; from < seqs.length; from += bulkBlockJobs) {
@@ -35,7 +35,7 @@ export async function eachJob(
       ({ seq, bytes, place }) => {
         const i = indexBySeq.get(seq)!;
         const job = reads.readArchived(bytes, place);
-        if (job?.id === formatJobId(times[i], seq)) visit(job, i);
+        if (job?.id === formatJobId(times[i], seq)) visit(job, i, bytes);
       },
       () => {},
     );
