@@ -1,6 +1,18 @@
 import { expect, it } from "vitest";
 import { serveInRealTime } from "../../../server/test/harness.js";
-import { open } from "./browser.js";
+import { expectAccessible, open } from "./browser.js";
+import { choose } from "./steps.js";
+
+/** Opens the page of the keys as an admin. */
+async function openKeys(prepare: (post: (path: string, body: object) => Promise<unknown>) => Promise<unknown>) {
+  const { url, rest } = await serveInRealTime({ "admin-password": "correct horse" });
+  const admin = { "x-api-key": "correct horse" };
+  await prepare((path, body) => rest.post(path, body, admin));
+  const { page } = await open(`${url}/ui/api-keys`);
+  await page.getByLabel("API key or admin password").fill("correct horse");
+  await page.keyboard.press("Enter");
+  return { page, keys: async () => (await rest.get("auth/keys", admin)).json };
+}
 
 it("somebody who may only read meets no refused call on any page, and sees why buttons are off", async () => {
   const { url, rest } = await serveInRealTime({ "admin-password": "correct horse" });
@@ -50,4 +62,35 @@ it("tells somebody with an application's key which role the live pages need", as
     expect(text).toContain("live:read");
     expect(text).not.toMatch(/Disconnected|Still loading/);
   }
+});
+
+it("assigns a custom role to a key, and removes it", async () => {
+  const { page, keys } = await openKeys(async (post) => {
+    await post("auth/keys", { name: "shop", role: "app" });
+    await post("auth/roles", { name: "pauser", permissions: [{ resource: "queues", actions: ["pause"] }] });
+  });
+  await choose(page, "shop", "Assign a role");
+  await page.getByLabel("Custom role").selectOption("pauser");
+  await page.getByText("also gets queues:pause").waitFor();
+  await expectAccessible(page);
+  await page.getByRole("button", { name: "Assign role" }).click();
+  await page.getByRole("cell", { name: "app, pauser" }).waitFor();
+  expect(await keys()).toMatchObject([{ roles: ["pauser"] }]);
+  await choose(page, "shop", "Remove the role pauser");
+  await page.getByRole("cell", { name: "app", exact: true }).waitFor();
+  expect(JSON.stringify(await keys())).not.toContain("pauser");
+});
+
+it("creates one key with an expiry if the button is pressed again after a lost response", async () => {
+  const { page, keys } = await openKeys(async () => {});
+  await page.getByRole("button", { name: "Create key" }).click();
+  await page.getByLabel("Name (shown").fill("shop");
+  await page.getByLabel("Expires").selectOption("30");
+  await page.route("**/SetApiKey", (route) => route.fetch().then(() => route.abort()));
+  await page.locator("dialog .main").click();
+  await page.getByRole("status").getByText("it will not be applied twice").waitFor();
+  await page.unrouteAll();
+  await page.locator("dialog .main").click();
+  await page.getByRole("status").getByText("Created shop").waitFor();
+  expect(await keys()).toMatchObject([{ name: "shop" }]);
 });

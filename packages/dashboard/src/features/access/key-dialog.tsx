@@ -4,9 +4,10 @@ import { skipToken } from "@connectrpc/connect-query";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { NamespaceService } from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { useQueryClient } from "@tanstack/react-query";
-import { useState } from "react";
+import { useRef, useState } from "react";
 import { call } from "../../api/call.js";
 import { handOverToFirstKey } from "../../api/identity.js";
+import { serverNow } from "../../api/server-status.js";
 import { signIn, useSession } from "../../api/session.js";
 import { corvo, flag } from "../../api/shell.js";
 import { useAct } from "../../components/act.js";
@@ -35,7 +36,7 @@ const dayMs = 86_400_000;
 
 function lifetimesUntil(endMs: number | undefined) {
   if (endMs === undefined) return lifetimes;
-  const shorter = lifetimes.filter(({ value }) => value !== "" && Date.now() + Number(value) * dayMs < endMs);
+  const shorter = lifetimes.filter(({ value }) => value !== "" && serverNow() + Number(value) * dayMs < endMs);
   return [{ value: "", label: "When your own key expires" }, ...shorter];
 }
 
@@ -74,11 +75,14 @@ export function KeyDialog({ onClose }: { onClose(): void }) {
         ...[...flag("queues", queueScope.trim()), ...flag("expires-at", expiresAt)],
       ),
     );
+  // Another press after a lost response must send the same request, or it would create a second key.
+  const firstPressMs = useRef<number>(undefined);
   const expiry = (): string => {
-    const endMs = days === "" ? ownEndMs : Date.now() + Number(days) * dayMs;
+    const endMs = days === "" ? ownEndMs : (firstPressMs.current ?? serverNow()) + Number(days) * dayMs;
     return endMs === undefined ? "" : new Date(endMs).toISOString();
   };
   const create = async (): Promise<boolean> => {
+    firstPressMs.current ??= serverNow();
     let text = "";
     const isCreated = await act(add(expiry()), {
       done: ({ apiKey }) => {

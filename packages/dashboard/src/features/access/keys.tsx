@@ -16,10 +16,11 @@ import { type Column, DataTable } from "../../components/table.js";
 import { useLive } from "../../live/use-live.js";
 import { useQueryParameter } from "../../router/location.js";
 import { clock, msOf } from "../../words/time.js";
+import { AssignDialog } from "./assign-dialog.js";
 import { KeyDialog } from "./key-dialog.js";
 import { AccessTabs } from "./tabs.js";
 
-const { listApiKeys, setApiKey, deleteApiKey } = AuthService.method;
+const { listApiKeys, setApiKey, deleteApiKey, assignRole, unassignRole } = AuthService.method;
 const revoke = ({ keyHash }: ApiKey) =>
   call(deleteApiKey, { keyHash }, corvo("key", "revoke", keyHash, ...flag("y", true)));
 /** Two keys can have the same name, so each is shown with the start of its hash. */
@@ -32,6 +33,7 @@ export default function KeysPage() {
   // In the address, so that the banner of an open server can lead here.
   const [adds, setAdds] = useQueryParameter("new");
   const [toDelete, setToDelete] = useState<ApiKey>();
+  const [toAssign, setToAssign] = useState<ApiKey>();
   const act = useAct();
   return (
     <>
@@ -69,7 +71,9 @@ export default function KeysPage() {
                   title: "Actions",
                   quiet: true,
                   className: "row-more",
-                  cell: (key) => <Actions apiKey={key} onDelete={() => setToDelete(key)} />,
+                  cell: (key) => (
+                    <Actions apiKey={key} onAssign={() => setToAssign(key)} onDelete={() => setToDelete(key)} />
+                  ),
                 },
               ]}
             />
@@ -77,6 +81,13 @@ export default function KeysPage() {
         }
       </Loaded>
       {adds === "key" && <KeyDialog onClose={() => setAdds("", true)} />}
+      {toAssign && (
+        <AssignDialog
+          apiKey={toAssign}
+          title={`Assign a role to ${toAssign.name} (${shortHash(toAssign)})`}
+          onClose={() => setToAssign(undefined)}
+        />
+      )}
       {toDelete && (
         <DestroyDialog
           name={toDelete.name}
@@ -135,8 +146,22 @@ function Status({ apiKey: { enabled, expiresAt } }: { apiKey: ApiKey }) {
   );
 }
 
-function Actions({ apiKey, onDelete }: { apiKey: ApiKey; onDelete(): void }) {
+function Actions({ apiKey, onAssign, onDelete }: { apiKey: ApiKey; onAssign(): void; onDelete(): void }) {
+  const act = useAct();
+  const { keyHash, name } = apiKey;
+  const removal = (role: string): MenuItem => {
+    const remove = call(unassignRole, { keyHash, role }, corvo("key", "unassign", keyHash, role));
+    const undo = () => void act(call(assignRole, { keyHash, role }), { done: `Assigned ${role} to ${name}` });
+    return {
+      label: `Remove the role ${role}`,
+      icon: "close",
+      call: remove,
+      act: () => void act(remove, { done: `Removed ${role} from ${name}`, undo }),
+    };
+  };
   const items: MenuItem[] = [
+    { label: "Assign a role", icon: "plus", method: assignRole, act: onAssign },
+    ...apiKey.roles.map(removal),
     { label: "Delete", icon: "trash", call: revoke(apiKey), hint: shortHash(apiKey), act: onDelete },
   ];
   return <Menu kind="quiet" icon="more" label={`Actions for ${apiKey.name}`} items={items} />;
