@@ -104,7 +104,7 @@ async function inboxWithOrders() {
     await rest.post(`jobs/${ids.at(-1)}/hold`);
   }
   const { page } = await open(`${url}/ui/inbox?job=${ids[0]}`);
-  const approve = page.getByRole("button", { name: "Approve" });
+  const approve = page.locator(".decision").getByRole("button", { name: "Approve" });
   await approve.click({ trial: true });
   const states = () => Promise.all(ids.map(async (id) => (await rest.job(id)).state));
   return { page, approve, states };

@@ -28,7 +28,7 @@ it("lets two reviewers reach each of 600 approvals, and tells one what the other
     ids.push(...jobIds);
   }
   const heading = (page: Page, task: number) => page.getByRole("heading", { name: `Task ${task}.` }).waitFor();
-  const approve = (page: Page) => page.getByRole("button", { name: "Approve" });
+  const approve = (page: Page) => page.locator(".decision").getByRole("button", { name: "Approve" });
   // A link opens a job that the list leaves out.
   const { page: ana, faults } = await open(`${server.url}/ui/inbox?job=${ids[549]}`);
   await heading(ana, 550);

@@ -34,7 +34,7 @@ const dead = async (): Promise<number> => (await server.rest.post("jobs/search",
 
 it("retries 300 failures of one cause after a canary, exactly those that were counted", async () => {
   const { page } = await open(`${server.url}/ui/failures`);
-  await page.getByRole("button", { name: `Retry ${failed} jobs` }).click();
+  await page.getByRole("button", { name: `Retry up to ${failed} jobs` }).click();
   const dialog = page.getByRole("dialog");
   await dialog.getByText("Jobs counted").waitFor();
   // Much at once: the focus is on Cancel, and Enter does not start it.
@@ -58,8 +58,10 @@ it("retries 300 failures of one cause after a canary, exactly those that were co
   await expectAccessible(page);
   await dialog.getByRole("button", { name: `Retry ${failed - 1} jobs` }).click();
   await dialog.waitFor({ state: "detached" });
-  await page.getByRole("link", { name: "View progress" }).click();
-  await page.getByText("299 changed, 1 skipped (already in another state)").waitFor();
+  const skipped = "1 skipped (already retried, unable to continue, or changed in the meantime)";
+  await page.getByRole("region", { name: "Notification" }).getByText(`299 jobs retried, ${skipped}`).waitFor();
+  await page.getByRole("link", { name: "View operations" }).click();
+  await page.getByText(`299 changed, ${skipped}`).waitFor();
   await page.goBack();
   await expect.poll(dead).toBe(1);
   expect((await server.rest.job(late)).state).toBe("dead");
@@ -70,7 +72,7 @@ it("retries 300 failures of one cause after a canary, exactly those that were co
   // Jobs that were retried do not count as dead.
   await server.rest.post(`jobs/${late}/retry`);
   await page.getByText("There are no dead jobs.").waitFor();
-  await page.getByText("There are no dead jobs with this error").waitFor();
+  await page.getByText("There are no dead or parked jobs with this error").waitFor();
   await page.getByRole("button", { name: "Mark as resolved" }).click();
   await expect.poll(async () => (await server.rest.get("errors")).json.groups[0].state).toBe("resolved");
 });

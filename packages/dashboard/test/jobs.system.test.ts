@@ -87,9 +87,15 @@ it("shows all digits of large numbers, and opens a payload of megabytes without 
 it("approves a held job from a window of the size of a phone", async () => {
   const [held] = await jobsWhere({ state: ["held"], queue: "agents.research" });
   const { page } = await open(`${server.ui}inbox?job=${held.id}`, { viewport: { width: 390, height: 844 } });
-  await page.getByRole("button", { name: /^Reject/ }).click({ force: true });
+  await page
+    .locator(".decision")
+    .getByRole("button", { name: /^Reject/ })
+    .click({ force: true });
   expect((await server.rest.job(held.id)).state).toBe("held"); // a reason is needed
-  await page.getByRole("button", { name: /^Approve/ }).click();
+  await page
+    .locator(".decision")
+    .getByRole("button", { name: /^Approve/ })
+    .click();
   await expect.poll(async () => (await server.rest.job(held.id)).state, patience).toBe("pending");
   await page.getByRole("status").getByText("Approved").waitFor();
 });

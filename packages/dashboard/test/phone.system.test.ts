@@ -21,9 +21,17 @@ it.each([390, 1440])("a notification does not cover the inbox's buttons at a wid
   const ids = [await rest.add("refunds"), await rest.add("refunds")];
   for (const id of ids) await rest.post(`jobs/${id}/hold`);
   const { page } = await open(`${url}/ui/inbox?job=${ids[0]}`, { viewport: { width, height: 800 } });
-  const approve = page.getByRole("button", { name: /^Approve/ });
+  const approve = page.locator(".decision").getByRole("button", { name: /^Approve/ });
   const buttons = (await approve.boundingBox())!;
   await approve.click();
   const toast = (await page.getByRole("region", { name: "Notification" }).boundingBox())!;
   expect(toast.y + toast.height).toBeLessThan(buttons.y);
+});
+
+it("a phone shows what an entry of the audit log has changed", async () => {
+  const { rest, url } = await serveInRealTime();
+  for (const daily_usd of [5, 70]) await rest.post("budgets", { scope: "queue", target: "agents", daily_usd });
+  const { page } = await open(`${url}/ui/audit-logs`, { viewport: { width: 390, height: 800 } });
+  expect(await page.locator("[data-row]").first().innerText()).toMatch(/5.*→.*70/);
+  await expectAccessible(page);
 });

@@ -205,7 +205,7 @@ it("shows questions with their deadlines in the inbox, and never swaps the one t
   await (await work("refund")).suspend();
   await page.getByRole("button", { name: "Review the new hold" }).click();
   await page.getByRole("heading", { name: "Send a voucher?" }).waitFor();
-  await page.getByRole("button", { name: "Reject" }).click();
+  await page.locator(".decision").getByRole("button", { name: "Reject" }).click();
   await page.getByText("No jobs are waiting for approval").waitFor();
   expect((await stepsOf(job.id))[2]).toMatchObject({ name: "ask/voucher/send", reason: "rejected" });
   expect(faults).toEqual([]);

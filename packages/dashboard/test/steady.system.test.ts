@@ -14,7 +14,7 @@ it("puts no other job under Approve when another user decides the open one", asy
     await server.rest.post(`jobs/${ids.at(-1)}/hold`);
   }
   const { page } = await open(`${server.url}/ui/inbox`);
-  const approve = page.getByRole("button", { name: "Approve" });
+  const approve = page.locator(".decision").getByRole("button", { name: "Approve" });
   await page.getByRole("heading", { name: "First" }).waitFor();
   await server.rest.post(`jobs/${ids[0]}/approve`);
   await page.getByRole("link", { name: "First" }).waitFor({ state: "detached" });

@@ -15,9 +15,13 @@ export interface Column<Row> {
   low?: boolean;
   /**
    * The column's position on a phone, where a row has two lines. 1 and 2 are on the left, 3 and 4 are on the right, and
-   * columns without a position are hidden.
+   * columns without a position are hidden. 5 is a third line, across the whole row.
    */
-  phone?: 1 | 2 | 3 | 4;
+  phone?: 1 | 2 | 3 | 4 | 5;
+  /**
+   * Shows a long text in several lines, because its end matters. Rows then differ in height, so all of them are drawn.
+   */
+  wraps?: boolean;
   /** Hides the title from everyone except screen readers. */
   quiet?: boolean;
   /** Returns the value to sort by. Without this function, the column cannot be sorted. */
@@ -60,7 +64,8 @@ export interface TableProps<Row> {
 export function DataTable<Row>(props: TableProps<Row>) {
   const { label, layout, columns, rows, idOf, top, rowClass, selected, total, onDrawn } = props;
   const body = useRef<HTMLDivElement>(null);
-  const { first, end, before, after } = useVisibleRows(rows.length, body, props.spare);
+  const isEven = !columns.some(({ wraps }) => wraps);
+  const { first, end, before, after } = useVisibleRows(rows.length, body, props.spare, isEven);
   useEffect(() => onDrawn?.(first, end), [onDrawn, first, end]);
   const isPart = end - first < rows.length || total !== undefined;
   const widths = columns.map(({ width }) => width);
@@ -135,8 +140,8 @@ function Head<Row>({ columns, sorting, onSort }: TableProps<Row>) {
   );
 }
 
-function cellClass<Row>({ number, low, phone, className = "" }: Column<Row>): string {
-  return [number && "n", low && "lo", phone && `p${phone}`, className].filter(Boolean).join(" ");
+function cellClass<Row>({ number, low, phone, wraps, className = "" }: Column<Row>): string {
+  return [number && "n", low && "lo", phone && `p${phone}`, wraps && "wraps", className].filter(Boolean).join(" ");
 }
 
 /**

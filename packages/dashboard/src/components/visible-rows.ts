@@ -15,10 +15,15 @@ export interface VisibleRows {
   after: number;
 }
 
-/** Decides which rows of a long table to draw while the page scrolls. All rows must be as high as the first one. */
-export function useVisibleRows(rows: number, table: RefObject<HTMLElement | null>, spare = usualSpare): VisibleRows {
+/** Decides which rows of a long table to draw while the page scrolls. `isEven` says that they all have one height. */
+export function useVisibleRows(
+  rows: number,
+  table: RefObject<HTMLElement | null>,
+  spare = usualSpare,
+  isEven = true,
+): VisibleRows {
   const [{ first, end, height }, setShown] = useState({ first: 0, end: virtualFrom, height: 32 });
-  const isLong = rows > virtualFrom;
+  const isLong = isEven && rows > virtualFrom;
   useEffect(() => {
     if (!isLong) return;
     const measure = (): void => {

@@ -7,7 +7,7 @@ it("says why an operation has left jobs out", () => {
   const result = (skipped: Record<string, bigint>) => resultText(create(BulkTaskSchema, { affected: 299n, skipped }));
   expect(result({})).toBe("299 changed");
   expect(result({ wrong_state: 1n, not_found: 2n })).toBe(
-    "299 changed, 1 skipped (already in another state), 2 skipped (not found)",
+    "299 changed, 1 skipped (in a state that does not allow it, or changed in the meantime), 2 skipped (not found)",
   );
 });
 

@@ -3,16 +3,25 @@ import type { BulkTask } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { duration, exact } from "./numbers.js";
 import { msOf } from "./time.js";
 
-const skipReasons: Readonly<Record<string, string>> = {
-  wrong_state: "already in another state",
+/** Besides a change in the meantime, these are the reasons for which an action skips a job with `wrong_state`. */
+const obstacles: Readonly<Record<string, string>> = {
+  retry: "already retried, unable to continue",
+  delete: "part of an unfinished workflow",
+  approve: "a question or reservation, not held",
+  reject: "a question, not held",
 };
-const skipReasonsOfDeletion: typeof skipReasons = {
-  wrong_state: "part of an unfinished workflow, or changed in the meantime",
-};
+
+/** Says why an action does not apply to some jobs. */
+export function obstacleText(action: string): string {
+  return obstacles[action] ?? "in a state that does not allow it";
+}
 
 /** Describes the jobs that a bulk action has skipped, with one text for each reason. */
 export function skippedTexts(action: string, skipped: BulkTask["skipped"]): string[] {
-  const reasons = action === "delete" ? skipReasonsOfDeletion : skipReasons;
+  const reasons: Readonly<Record<string, string>> = {
+    wrong_state: `${obstacleText(action)}, or changed in the meantime`,
+    refused: "refused by the server, for example because of a limit",
+  };
   return Object.entries(skipped).map(
     ([reason, jobs]) => `${exact(jobs)} skipped (${reasons[reason] ?? reason.replaceAll("_", " ")})`,
   );

@@ -1,6 +1,6 @@
 // The wording for where a workflow stands, and for why a job has failed or was cancelled.
 import { CancelCause, FailureKind, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
-import { exact } from "./numbers.js";
+import { count, exact } from "./numbers.js";
 import { isFinished } from "./states.js";
 
 interface Undos {
@@ -14,6 +14,13 @@ export function rollbackText({ state, undoCount, undoneCount }: Undos): string {
   if (undoCount === 0 || (undoneCount === 0 && state !== JobState.ROLLING_BACK)) return "";
   if (undoneCount === undoCount && isFinished(state) && state !== JobState.COMPLETED) return "rolled back";
   return `${exact(undoneCount)} of ${exact(undoCount)} undone`;
+}
+
+/** Says how many jobs have failed for good, like `2 jobs are dead and 1 workflow is parked`. It is empty for none. */
+export function failedText(dead: bigint, parked: bigint): string {
+  const part = (jobs: bigint, noun: string, state: string): string[] =>
+    jobs === 0n ? [] : [`${count(jobs, noun)} ${jobs === 1n ? "is" : "are"} ${state}`];
+  return [...part(dead, "job", "dead"), ...part(parked, "workflow", "parked")].join(" and ");
 }
 
 /** What has caused a failure. A handler's own error needs no such words. */

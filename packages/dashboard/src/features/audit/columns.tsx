@@ -10,11 +10,17 @@ import { bothZones, clock } from "../../words/time.js";
 import { EntryDialog, Subject, User } from "./entry-dialog.js";
 
 export const auditColumns: Column<AuditLog>[] = [
-  { title: "Time", phone: 4, className: "muted", cell: ({ createdAt }) => <Time at={Date.parse(createdAt)} /> },
-  { title: "User", phone: 2, cell: (log) => <User log={log} /> },
-  { title: "Namespace", className: "muted", cell: ({ namespace }) => namespace },
-  { title: "Action", phone: 1, cell: (log) => <Action log={log} /> },
-  { title: "Change", cell: outcomeText },
+  {
+    title: "Time",
+    phone: 4,
+    wraps: true,
+    className: "muted",
+    cell: ({ createdAt }) => <Time at={Date.parse(createdAt)} />,
+  },
+  { title: "User", phone: 2, wraps: true, cell: (log) => <User log={log} /> },
+  { title: "Namespace", wraps: true, className: "muted", cell: ({ namespace }) => namespace },
+  { title: "Action", phone: 1, wraps: true, cell: (log) => <Action log={log} /> },
+  { title: "Change", phone: 5, wraps: true, cell: outcomeText },
   { title: "Details", phone: 3, quiet: true, number: true, cell: (log) => <Details log={log} /> },
 ];
 

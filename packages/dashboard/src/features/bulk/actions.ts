@@ -31,3 +31,10 @@ export const actionWords: Readonly<Record<BulkAction, Words>> = {
 export function actionText(action: BulkAction, jobs: number | bigint): string {
   return `${actionWords[action].verb} ${exact(jobs)} ${Number(jobs) === 1 ? "job" : "jobs"}`;
 }
+
+/** Returns the title of an action's dialog. */
+export function actionTitle(action: BulkAction, jobs: number | bigint): string {
+  return Number(jobs) === 0
+    ? `None of these jobs can be ${actionWords[action].done} in bulk`
+    : actionText(action, jobs);
+}

@@ -13,7 +13,8 @@ import { TextField } from "../../components/form.js";
 import { toast } from "../../components/toast.js";
 import { holdText, isQuestion } from "../../words/holds.js";
 import { count, exact } from "../../words/numbers.js";
-import { actionText, actionWords } from "./actions.js";
+import { actionText, actionTitle, actionWords } from "./actions.js";
+import { OneAtATime } from "./one-at-a-time.js";
 import { fewJobs } from "./plan.js";
 
 interface DecideProps {
@@ -32,9 +33,8 @@ export function DecideDialog({ action, selected, onClose, onDone }: DecideProps)
   const refresh = useRefresh();
   const [note, setNote] = useState("");
   const { destroys, done } = actionWords[action];
-  const decidable = selected.filter(
-    ({ holds: [hold] }) => hold && !isQuestion(hold) && hold.kind !== HoldKind.RESERVATION,
-  );
+  const held = selected.filter(({ holds }) => holds.length > 0);
+  const decidable = held.filter(({ holds: [hold] }) => !isQuestion(hold) && hold.kind !== HoldKind.RESERVATION);
   // If a request fails, another press of the button continues with the jobs that have no outcome yet.
   const outcomes = useRef(new Map<string, "decided" | "stale">()).current;
   const decideOne = async ({ id, holds }: JobSummary): Promise<boolean> => {
@@ -64,7 +64,7 @@ export function DecideDialog({ action, selected, onClose, onDone }: DecideProps)
   const text = actionText(action, decidable.length);
   return (
     <Dialog
-      title={text}
+      title={actionTitle(action, decidable.length)}
       action={text}
       danger={destroys}
       guarded={destroys || decidable.length > fewJobs}
@@ -84,12 +84,8 @@ export function DecideDialog({ action, selected, onClose, onDone }: DecideProps)
         )}
       </ul>
       {destroys && <p>Rejected jobs become dead. If you retry them, they are held again.</p>}
-      {decidable.length < selected.length && (
-        <p>
-          This skips {count(selected.length - decidable.length, "selected job")}. It applies only to held jobs, and you
-          must decide on questions and reservations one at a time in the inbox.
-        </p>
-      )}
+      {held.length < selected.length && <p>This skips {count(selected.length - held.length, "job")} without a hold.</p>}
+      <OneAtATime jobs={held.length - decidable.length} onLeave={onClose} />
       <TextField label="Note for the audit log" value={note} onText={setNote} maxLength={1000} />
     </Dialog>
   );

@@ -13,10 +13,12 @@ import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
 import { withErrorMessage } from "../../words/conditions.js";
 import { count, exact } from "../../words/numbers.js";
+import { obstacleText } from "../../words/operations.js";
 import { clock } from "../../words/time.js";
 import { actionWords, type BulkAction } from "./actions.js";
 import { Canary } from "./canary.js";
 import { DecideDialog } from "./decide-dialog.js";
+import { OneAtATime } from "./one-at-a-time.js";
 import { Pace, Plan } from "./plan.js";
 import { SelectedPlan } from "./selected-plan.js";
 
@@ -100,6 +102,7 @@ function Matching({ query, nowMs, message, onMessage, ...props }: MatchingProps)
           <>
             <Counted preview={data} action={props.action} query={query}>
               <ErrorMessages preview={data} message={message} onMessage={onMessage} />
+              <OneAtATime jobs={undecidable(props.action, data)} onLeave={props.onClose} />
             </Counted>
             {canTry && (
               <li className={tried ? "done" : "next"}>
@@ -120,6 +123,12 @@ function Matching({ query, nowMs, message, onMessage, ...props }: MatchingProps)
       {props.action === "retry" && <Pace jobs={Number(left ?? 0n)} minutes={minutes} onMinutes={setMinutes} />}
     </Plan>
   );
+}
+
+/** Counts the jobs that a decision skips although they are held. */
+function undecidable(action: BulkAction, { groups, eligible }: PreviewBulkResponse): bigint {
+  if (action !== "approve" && action !== "reject") return 0n;
+  return groups.reduce((held, { state, count: jobs }) => (state === "held" ? held + jobs : held), 0n) - eligible;
 }
 
 const groupsShown = 4;
@@ -192,11 +201,7 @@ function Counted({ preview, action, query, children }: CountedProps) {
           <div>
             <dt>Skipped</dt>
             <dd>
-              {exact(found - eligible)}{" "}
-              <small>
-                {action === "delete" ? "part of unfinished workflows" : "in another state"}
-                {(action === "approve" || action === "reject") && ", or to be reviewed one at a time"}
-              </small>
+              {exact(found - eligible)} <small>{obstacleText(action)}</small>
             </dd>
           </div>
         )}

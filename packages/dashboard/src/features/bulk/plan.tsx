@@ -3,13 +3,14 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type BulkRequestSchema, BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { type ReactNode, useId, useState } from "react";
 import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
 import { useAct } from "../../components/act.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import { count, duration } from "../../words/numbers.js";
-import { skippedTexts } from "../../words/operations.js";
-import { actionText, actionWords, type BulkAction } from "./actions.js";
+import { actionText, actionTitle, actionWords, type BulkAction } from "./actions.js";
 import { bulkCommand } from "./command.js";
+import { outcomeText, useFollowTask } from "./result.js";
 
 /** Only plain objects, because the type of a constructed message does not allow adding fields. */
 type Request = Exclude<MessageInitShape<typeof BulkRequestSchema>, { $typeName: string }>;
@@ -49,6 +50,8 @@ export const fewJobs = 100;
 /** The confirmation step of a bulk action. It collects the remaining options and sends the request. */
 export function Plan({ action, jobs, request, again, where, minutes = "", steps, children, ...props }: ConfirmProps) {
   const act = useAct();
+  const follow = useFollowTask();
+  const mayFollow = useSession().may(BulkService.method.getBulkTask);
   const [typedQueue, setQueue] = useState("");
   const [note, setNote] = useState("");
   const { force, onForce } = props;
@@ -83,14 +86,18 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
   };
   const command = bulkCommand(action, choices);
   const run = async (): Promise<boolean> => {
-    const done = await act(call(BulkService.method.bulk, { ...request, ...more, async: where !== undefined }), {
-      done: ({ affected, skipped, queued }) =>
-        queued
-          ? `${actionText(action, jobs!)}: started`
-          : [`${count(affected, "job")} ${words.done}`, ...skippedTexts(action, skipped)].join(", "),
+    // A user who may not read tasks waits for the result instead.
+    const async = where !== undefined && mayFollow;
+    let taskId = "";
+    const done = await act(call(BulkService.method.bulk, { ...request, ...more, async }), {
+      done: (response) => {
+        taskId = response.bulkOperationId;
+        return taskId === "" ? outcomeText(action, response) : `${actionText(action, jobs!)}: started`;
+      },
       isPartial: ({ skipped }) => Object.keys(skipped).length > 0,
-      link: ({ queued }) => (queued ? { to: "operations", text: "View progress" } : undefined),
+      link: () => (taskId === "" ? undefined : { to: "operations", text: "View progress" }),
     });
+    if (taskId !== "" && mayFollow) follow(action, taskId);
     if (done) props.onDone?.();
     return done;
   };
@@ -123,7 +130,7 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
   );
   return (
     <Dialog
-      title={text}
+      title={jobs === undefined ? text : actionTitle(action, jobs)}
       action={text}
       danger={words.destroys}
       guarded={words.destroys || where !== undefined || Number(jobs) > fewJobs}
@@ -144,7 +151,7 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
               <h3>Counting the jobs</h3>
             </li>
           )}
-          {steps && (
+          {steps && Number(jobs) !== 0 && (
             <li className="next">
               <h3>{jobs === undefined ? "Confirm" : `Apply to ${count(jobs, "job")}`}</h3>
               <div className="rest">{rest}</div>

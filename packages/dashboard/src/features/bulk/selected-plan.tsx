@@ -7,6 +7,7 @@ import { call } from "../../api/call.js";
 import { seenOf } from "../../api/job-calls.js";
 import { useDryRun } from "../../components/act.js";
 import { count, exact } from "../../words/numbers.js";
+import { obstacleText } from "../../words/operations.js";
 import { actionWords } from "./actions.js";
 import { Plan, type PlanChoices } from "./plan.js";
 
@@ -27,8 +28,8 @@ export function SelectedPlan({ selected, ...props }: PlanChoices & { selected: r
       <p>You have selected {[...byState].map(([state, some]) => `${exact(some.length)} ${state}`).join(", ")}.</p>
       {jobs < meant.length && (
         <p>
-          {count(meant.length - jobs, "job")} cannot be {actionWords[action].done}: the state does not allow it, or has
-          changed since your selection.
+          {count(meant.length - jobs, "job")} cannot be {actionWords[action].done}: {obstacleText(action)}, or changed
+          since your selection.
         </p>
       )}
       {completed.length > 0 && (

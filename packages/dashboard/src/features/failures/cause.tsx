@@ -1,20 +1,14 @@
 // Shows the details of one error group.
-import { skipToken } from "@connectrpc/connect-query";
-import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
-import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type ErrorFact, type ErrorGroup, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { type FormEvent, useEffect, useRef, useState } from "react";
 import { call } from "../../api/call.js";
-import { useSession } from "../../api/session.js";
 import { corvo } from "../../api/shell.js";
 import { useAct } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
 import { Bar } from "../../components/data.js";
 import { TextField } from "../../components/form.js";
-import type { IconName } from "../../components/icon.js";
 import { JobLink } from "../../components/job-link.js";
-import { Menu, type MenuItem } from "../../components/menu.js";
 import { Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { useLive } from "../../live/use-live.js";
@@ -23,36 +17,18 @@ import { jobsWhere } from "../../words/addresses.js";
 import { exactly, keyText } from "../../words/conditions.js";
 import { exact } from "../../words/numbers.js";
 import { failureWords } from "../../words/workflows.js";
-import { actionText, type BulkAction } from "../bulk/actions.js";
-import { PlanDialog } from "../bulk/plan-dialog.js";
 import { Messages } from "./messages.js";
+import { NextSteps } from "./next-steps.js";
 
-const { bulk } = BulkService.method;
 const { setErrorGroup } = StatsService.method;
 
-/**
- * Counts a group's jobs that are still dead. Until the count arrives it uses `group.dead`, which includes retried and
- * deleted jobs.
- */
-function useStillDead(group: ErrorGroup): bigint {
-  const { searchJobs } = SearchService.method;
-  const request = { errorGroup: group.id, state: ["dead"], limit: 1 };
-  const { data } = useLive(searchJobs, useSession().may(searchJobs) ? request : skipToken, { everyMs: 3000 });
-  return data === undefined || data.totalAtLeast ? group.dead : data.total;
-}
-
-/** The details of an error group: its latest error and the actions for its dead jobs. */
+/** The details of an error group: its latest error and the actions for its dead and parked jobs. */
 export function Cause({ group, isChosen }: { group: ErrorGroup; isChosen: boolean }) {
   const details = useRef<HTMLElement>(null);
   // The details follow the list, which can be longer than the screen.
   useEffect(() => {
     if (isChosen) details.current?.scrollIntoView({ block: "nearest" });
   }, [isChosen]);
-  const [action, setAction] = useState<BulkAction>();
-  const dead = `error_group:${group.id} state:dead`;
-  const stillDead = useStillDead(group);
-  const none = stillDead === 0n ? "There are no dead jobs with this error" : undefined;
-  const canResolve = none !== undefined && group.state !== "resolved";
   return (
     <>
       <section ref={details} className="band beside act-first" aria-label="Selected error">
@@ -67,27 +43,7 @@ export function Cause({ group, isChosen }: { group: ErrorGroup; isChosen: boolea
               View jobs
             </Link>
           </div>
-          <p>
-            {none
-              ? `${none}.${canResolve ? " If you have fixed it, mark it as resolved." : ""}`
-              : "Fix the cause, then retry the dead jobs. You can test the fix with one job before you retry the rest."}
-          </p>
-          <p className="acts">
-            {canResolve ? (
-              <Resolve id={group.id} />
-            ) : (
-              <ActionButton method={bulk} kind="main" blocked={none} onClick={() => setAction("retry")}>
-                {actionText("retry", stillDead)}
-              </ActionButton>
-            )}
-            <ActionButton method={bulk} blocked={none} onClick={() => setAction("move")}>
-              Move
-            </ActionButton>
-            <ActionButton method={bulk} blocked={none} onClick={() => setAction("delete")}>
-              Delete
-            </ActionButton>
-            <StateMenu group={group} />
-          </p>
+          <NextSteps group={group} />
         </div>
       </section>
       <section className="band beside" aria-label="Latest error and note">
@@ -98,42 +54,7 @@ export function Cause({ group, isChosen }: { group: ErrorGroup; isChosen: boolea
           <Note group={group} />
         </div>
       </section>
-      {action && <PlanDialog action={action} scope={{ query: dead }} onClose={() => setAction(undefined)} />}
     </>
-  );
-}
-
-/** The CLI subcommand that sets each state. */
-const verbs = { resolved: "resolve", muted: "mute", open: "open" } as const;
-
-const setState = (id: string, state: keyof typeof verbs) =>
-  call(setErrorGroup, { id, state }, corvo("error", verbs[state], id));
-
-function Resolve({ id }: { id: string }) {
-  const act = useAct();
-  const resolve = setState(id, "resolved");
-  return (
-    <ActionButton call={resolve} kind="main" onClick={() => void act(resolve, { done: "Error marked as resolved" })}>
-      Mark as resolved
-    </ActionButton>
-  );
-}
-
-/** Resolves, mutes or reopens an error group. A resolved group reopens when its error occurs again. */
-function StateMenu({ group: { id, state } }: { group: ErrorGroup }) {
-  const act = useAct();
-  const item = (label: string, icon: IconName, next: keyof typeof verbs, done: string): MenuItem => {
-    const set = setState(id, next);
-    return { label, icon, call: set, act: () => void act(set, { done }) };
-  };
-  const items = [
-    item("Mark as resolved", "completed", "resolved", "Error marked as resolved"),
-    item("Mute", "pause", "muted", "Error muted"),
-    item("Reopen", "up", "open", "Error reopened"),
-  ];
-  const words: Readonly<Record<string, string>> = { open: "Reopen", muted: "Mute", resolved: "Mark as resolved" };
-  return (
-    <Menu icon="more" label="Actions for this error" items={items.filter(({ label }) => label !== words[state])} />
   );
 }
 

@@ -12,8 +12,10 @@ import { type Column, DataTable, useStableOrder } from "../../components/table.j
 import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { useQueryParameter, withQuery } from "../../router/location.js";
+import { jobsWhere } from "../../words/addresses.js";
 import { count, exact } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
+import { failedText } from "../../words/workflows.js";
 import { Cause } from "./cause.js";
 import { CauseText } from "./cause-text.js";
 import { groupsPerPage, useGroup, useGroups } from "./use-groups.js";
@@ -85,7 +87,7 @@ export default function FailuresPage() {
       {groups === undefined || shown === undefined ? (
         <LoadingLive needs={[StatsService.method.listErrorGroups]} />
       ) : groups.length === 0 ? (
-        <Empty title="No failures">When jobs fail, their errors appear here, grouped by cause.</Empty>
+        <Empty title="No errors">When attempts fail, their errors appear here, grouped by cause.</Empty>
       ) : shown.length === 0 ? (
         <Empty title="No errors match these filters">
           Change the state or time filter to see {count(groups.length, "other error")}.
@@ -116,26 +118,27 @@ function Causes({ groups, chosen }: { groups: readonly ErrorGroup[]; chosen: str
   );
 }
 
+/** The numbers of jobs come from the queues, because a job that is rejected or expires dies without joining a group. */
 function Summary({ groups }: { groups: readonly ErrorGroup[] }) {
   const now = useNow();
-  const dead = usePolled("queues")?.reduce((sum, queue) => sum + queue.dead, 0n);
-  const alive = groups.filter((group) => group.dead > 0n && now - (msOf(group.lastAt) ?? 0) < recentMs);
-  if (groups.length === 0) return <b>No jobs have failed.</b>;
-  const total =
-    dead === undefined
-      ? ""
-      : dead === 0n
-        ? "There are no dead jobs."
-        : `${count(dead, "job")} ${dead === 1n ? "is" : "are"} dead in total.`;
-  if (alive.length === 0)
-    return (
-      <>
-        <b>No jobs died in the last 10 minutes.</b> {total}
-      </>
-    );
+  const queues = usePolled("queues");
+  if (queues === undefined) return null;
+  const dead = queues.reduce((sum, queue) => sum + queue.dead, 0n);
+  const parked = queues.reduce((sum, queue) => sum + queue.parked, 0n);
+  const recent = groups.filter(({ lastAt }) => now - (msOf(lastAt) ?? 0) < recentMs).length;
   return (
     <>
-      <b>Jobs died from {count(alive.length, "error")} seen in the last 10 minutes.</b> {total}
+      <b>{failedText(dead, parked) || "There are no dead jobs"}.</b>{" "}
+      {recent > 0 && `${count(recent, "error")} occurred in the last 10 minutes. `}
+      {dead > 0n && (
+        <>
+          Jobs that expired or were rejected while held appear only among{" "}
+          <Link className="link" to={jobsWhere("state:dead")}>
+            all dead jobs
+          </Link>
+          .
+        </>
+      )}
     </>
   );
 }
@@ -144,6 +147,7 @@ const columns: Column<ErrorGroup>[] = [
   {
     title: "Error",
     phone: 1,
+    wraps: true,
     className: "name",
     cell: (group) => (
       <Link to={withQuery("failures", { group: group.id })}>

@@ -23,6 +23,7 @@ import { approvalRequestText } from "../../words/approval-request.js";
 import { duration, exact, money } from "../../words/numbers.js";
 import { explicitDeadline } from "../../words/steps.js";
 import { msOf } from "../../words/time.js";
+import { DecideAll } from "./decide-all.js";
 import { Decided, JobGone } from "./decided.js";
 import { Decision } from "./decision.js";
 import { useInbox } from "./use-inbox.js";
@@ -72,6 +73,7 @@ function Inbox({ queue, offset }: { queue: string; offset: number }) {
         >
           {(queue !== "" || queues.length > 1) && <QueueChoice queue={queue} queues={queues} />}
         </PageHead>
+        <DecideAll queue={queue} held={held} total={total} />
         <Pager
           offset={offset}
           rows={held.length}

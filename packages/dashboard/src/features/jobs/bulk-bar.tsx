@@ -10,6 +10,8 @@ const { bulk } = BulkService.method;
 export interface BulkBarProps {
   /** The number of selected jobs, or undefined if all matching jobs are selected. */
   selected: number | undefined;
+  /** Whether all ticked rows are held jobs, which need a decision instead of a retry. */
+  areHeld: boolean;
   onAct(action: BulkAction): void;
   /** Selects all matching jobs. It is missing if the search has no condition, because that would select every job. */
   onAll?(): void;
@@ -17,14 +19,14 @@ export interface BulkBarProps {
 }
 
 /** Offers the actions for the selected jobs. */
-export function BulkBar({ selected, onAct, onAll, onClear }: BulkBarProps) {
+export function BulkBar({ selected, areHeld, onAct, onAll, onClear }: BulkBarProps) {
   const button = (action: BulkAction) => (
     <ActionButton
       key={action}
       method={bulk}
       data-key={actionWords[action].key}
       kind="quiet"
-      className={action === "hold" ? "desk" : undefined}
+      className={action === "hold" || action === "reject" ? "desk" : undefined}
       icon={actionWords[action].icon}
       onClick={() => onAct(action)}
     >
@@ -42,9 +44,9 @@ export function BulkBar({ selected, onAct, onAll, onClear }: BulkBarProps) {
         </Button>
       )}
       <span className="sep" />
-      {button("retry")}
+      {button(areHeld ? "approve" : "retry")}
       {button("cancel")}
-      {button("hold")}
+      {button(areHeld ? "reject" : "hold")}
       <Menu
         kind="quiet"
         icon="more"

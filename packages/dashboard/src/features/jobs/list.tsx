@@ -76,6 +76,7 @@ export function JobList({ jobs: found, query, nowMs, columns }: Props) {
       {(selected.size > 0 || all) && (
         <BulkBar
           selected={all ? undefined : selected.size}
+          areHeld={selected.size > 0 && asSelected(selected).every(({ holds }) => holds.length > 0)}
           onAct={(action) => setPlan({ action, scope: all ? { query, nowMs } : { selected: asSelected(selected) } })}
           onAll={query === "" ? undefined : () => setTicks("all")}
           onClear={clear}

@@ -61,7 +61,7 @@ const columns: Column<BulkTask>[] = [
   { title: "Started by", className: "muted", cell: ({ principal }) => principal || "–" },
   { title: "Started", number: true, phone: 4, cell: ({ createdAt }) => <Age since={msOf(createdAt)} /> },
   { title: "Progress", phone: 3, cell: (task) => <Progress task={task} /> },
-  { title: "Result", phone: 2, className: "muted", cell: (task) => <Result task={task} /> },
+  { title: "Result", phone: 2, wraps: true, className: "muted", cell: (task) => <Result task={task} /> },
   { title: "Stop", quiet: true, className: "over", cell: (task) => !isOver(task) && <Stop id={task.id} /> },
 ];
 
@@ -80,11 +80,7 @@ function Result({ task }: { task: BulkTask }) {
   if (task.error !== "") return <span className="tone s-dead">{task.error}</span>;
   const text = resultText(task);
   const hasSkipped = Object.keys(task.skipped).length > 0;
-  return (
-    <span title={text} className={hasSkipped ? "tone s-held" : undefined}>
-      {text}
-    </span>
-  );
+  return <span className={hasSkipped ? "tone s-held" : undefined}>{text}</span>;
 }
 
 function Stop({ id }: { id: string }) {

@@ -111,11 +111,10 @@ const columns: Column<Row>[] = [
   {
     title: "Error",
     phone: 1,
+    wraps: true,
     className: "name",
     cell: ({ group, query }) => (
-      <Link to={jobsWhere(query)} title={group?.sample}>
-        {group ? <CauseText group={group} /> : "Unlisted error"}
-      </Link>
+      <Link to={jobsWhere(query)}>{group ? <CauseText group={group} /> : "Unlisted error"}</Link>
     ),
   },
   { title: "Queue", phone: 2, className: "muted", cell: ({ group }) => group?.queue },
