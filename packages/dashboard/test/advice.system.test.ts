@@ -29,10 +29,8 @@ it("counts the parked workflows of an error, and retries them", async () => {
 it("offers no retry of a job that was retried as new", async () => {
   const server = await serveInRealTime();
   const id = await server.rest.add("orders");
-  const job = await takeJob(server, "orders");
-  await job.run("charge");
-  await job.fail("warehouse is down");
-  await server.rest.post(`jobs/${id}/retry`, { as_new: true });
+  await (await takeJob(server, "orders")).fail("warehouse is down");
+  expect((await server.rest.post(`jobs/${id}/retry`, { as_new: true })).status).toBe(200);
   const { page } = await open(`${server.url}/ui/failures`);
   await details(page).getByText("1 job is dead. 1 job cannot be retried here").waitFor();
   expect(await page.getByRole("button", { name: /^Retry/ }).count()).toBe(0);

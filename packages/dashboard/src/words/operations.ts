@@ -7,8 +7,8 @@ import { msOf } from "./time.js";
 const obstacles: Readonly<Record<string, string>> = {
   retry: "already retried, unable to continue",
   delete: "part of an unfinished workflow",
-  approve: "a question or reservation, not held",
-  reject: "a question, not held",
+  approve: "a question, a reservation or no hold",
+  reject: "a question or no hold",
 };
 
 /** Says why an action does not apply to some jobs. */

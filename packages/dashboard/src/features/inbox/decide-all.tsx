@@ -3,6 +3,7 @@ import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import { useState } from "react";
+import { createPortal } from "react-dom";
 import { ActionButton } from "../../components/button.js";
 import { exactly } from "../../words/conditions.js";
 import { actionWords } from "../bulk/actions.js";
@@ -38,7 +39,11 @@ export function DecideAll({ queue, held, total }: DecideAllProps) {
           )}
         </div>
       )}
-      {action && <PlanDialog action={action} scope={{ query }} onClose={() => setAction(undefined)} />}
+      {action &&
+        createPortal(
+          <PlanDialog action={action} scope={{ query }} onClose={() => setAction(undefined)} />,
+          document.body,
+        )}
     </>
   );
 }
