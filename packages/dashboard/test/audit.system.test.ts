@@ -87,7 +87,7 @@ it("shows all roles of a key, tells namesakes apart, keeps the last admin, and o
   const dialog = page.getByRole("dialog");
   for (const key of [twin, own]) {
     await row(key).getByRole("button").click();
-    await page.getByRole("menuitem", { name: "Delete" }).click();
+    await page.getByRole("menuitem", { name: /^Delete/ }).click();
     expect((await dialog.innerText()).includes("You are signed in with this key")).toBe(key === own);
     await dialog.getByRole("textbox").fill("ops");
     await dialog.locator(".danger:not([aria-disabled])").click();

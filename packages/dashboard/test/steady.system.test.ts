@@ -18,6 +18,8 @@ it("puts no other job under Approve when another user decides the open one", asy
   await page.getByRole("heading", { name: "First" }).waitFor();
   await server.rest.post(`jobs/${ids[0]}/approve`);
   await page.getByRole("link", { name: "First" }).waitFor({ state: "detached" });
+  // The open job stays on the screen until it has been read again.
+  await page.getByRole("button", { name: "Back to the inbox" }).waitFor();
   expect(await approve.count()).toBe(0);
   // After a decision of the user, the next one opens.
   await page.getByRole("button", { name: "Back to the inbox" }).click();

@@ -74,3 +74,9 @@ export function useDryRun<Response>({ method, input }: Call<Response>) {
   const { data, error } = useQuery(method, { ...input, validateOnly: true }, options);
   return { data: data as Response | undefined, error };
 }
+
+/** Keeps asking what a change would do, for a page that offers it. Returns undefined until the server has answered. */
+export function usePolledDryRun<Response>({ method, input }: Call<Response>, everyMs: number, enabled: boolean) {
+  const { data } = useQuery(method, { ...input, validateOnly: true }, { refetchInterval: everyMs, enabled });
+  return data as Response | undefined;
+}

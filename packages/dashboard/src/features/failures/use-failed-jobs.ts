@@ -5,7 +5,9 @@ import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { ErrorGroup } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { call } from "../../api/call.js";
 import { useSession } from "../../api/session.js";
+import { usePolledDryRun } from "../../components/act.js";
 import { useLive } from "../../live/use-live.js";
 
 const { countJobs, searchJobs } = SearchService.method;
@@ -35,14 +37,14 @@ export function useFailedJobs(group: ErrorGroup): { jobs?: FailedJobs; error: Er
   const counted = useLive(countJobs, session.may(countJobs) ? { filter, by: ["state"] } : skipToken, { everyMs: 3000 });
   const search = session.may(searchJobs) ? { ...filter, limit: checkedMax } : skipToken;
   const jobIds = useLive(searchJobs, search, { everyMs: 10_000 }).data?.jobs.map(({ id }) => id) ?? [];
-  const dryRun = { action: "retry", jobIds, ifState: filter.state, validateOnly: true };
-  const checked = useLive(bulk, jobIds.length > 0 && session.may(bulk) ? dryRun : skipToken, { everyMs: 10_000 });
+  const retry = call(bulk, { action: "retry", jobIds, ifState: filter.state });
+  const checked = usePolledDryRun(retry, 10_000, jobIds.length > 0 && session.may(bulk));
   const isRejection = useIsRejection(group, jobIds[0]);
   if (counted.data === undefined) return { error: counted.error };
 
   const { total, counts, atLeast } = counted.data;
   const inState = (state: string): bigint => counts.find(({ value }) => value === state)?.count ?? 0n;
-  const outcome = total === BigInt(jobIds.length) && !checked.isPlaceholderData ? checked.data : undefined;
+  const outcome = total === BigInt(jobIds.length) ? checked : undefined;
   const retryable = outcome?.affected ?? total;
   const isExact = outcome !== undefined || total === 0n;
   return {
