@@ -145,6 +145,25 @@ test("deleting signals fails if more have arrived than were seen", async () => {
   expect(await remove(2)).toMatchObject({ deleted: 2 });
 });
 
+test("clearing keeps a job that was retried after the count, although a counted job has left", async () => {
+  const retried = await finished("swapped", "fail");
+  const [first] = [await rest.add("swapped"), await rest.add("swapped")];
+  const { token } = (await rest.post("queues/swapped/clear", { validate_only: true })).json;
+  expect(await run("swapped", "ack")).toBe(first);
+  await rest.post(`jobs/${retried}/retry`);
+  expect((await rest.post("queues/swapped/clear", { token })).json).toMatchObject({ deleted: 1, kept: 1 });
+  expect(await statesOf([retried])).toEqual(["pending"]);
+});
+
+test("clearing fails if a delayed job was moved in after the count, although a counted job has left", async () => {
+  const moved = await rest.add("elsewhere", { delay_ms: 3_600_000 });
+  await rest.add("entered");
+  const { token } = (await rest.post("queues/entered/clear", { validate_only: true })).json;
+  await run("entered", "ack");
+  await rest.post(`jobs/${moved}/move`, { queue: "entered" });
+  expect((await rest.post("queues/entered/clear", { token })).json.reason).toBe("SCOPE_CHANGED");
+});
+
 test("of several people who move a job at once, only one does", async () => {
   const jobId = await rest.add("contested");
   const move = (queue: string) => server.rpc.job.moveJob({ jobId, queue, seen: { queue: "contested" } });

@@ -71,6 +71,15 @@ test("an old budget whose tag is not key:value can be deleted", async () => {
   expect(await corvo("budget delete tag acme")).toMatchObject({ code: 0, out: "Budget deleted for tag:acme\n" });
 });
 
+test.each([
+  ["mail", "queues/mail/resume"],
+  ["--pattern mail.*", "queues/-/patterns/mail.*/resume"],
+])("queue resume %s sends the pause that it is meant for", async (target, path) => {
+  server.on(`POST /api/v1/${path}`, 200, {});
+  expect((await corvo(`queue resume ${target} --pause-id 7`)).code).toBe(0);
+  expect(JSON.parse(server.seen.at(-1)!.body)).toMatchObject({ pause_id: "7" });
+});
+
 test("setting a budget says which earlier spending it does not count", async () => {
   expect((await corvo("budget set tag a:b --daily 5")).err).toContain("does not count what was spent earlier today");
   expect((await corvo("budget set tag a:b --per-job 1")).err).toContain("does not cover finished jobs");

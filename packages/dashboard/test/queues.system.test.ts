@@ -23,6 +23,23 @@ it("pauses a queue from its row, and takes it back", async () => {
   expect((await queue("emails.send"))?.paused).toBe(false);
 });
 
+it("does not take back a colleague's newer pause", async () => {
+  const { page } = await open(`${server.ui}queues`);
+  await page.getByRole("button", { name: "Actions for emails.send" }).click();
+  await page.getByRole("menuitem", { name: /^Pause start/ }).click();
+  await page.getByRole("button", { name: "Undo" }).hover();
+  await server.rpc.queue.pauseQueue({ name: "emails.send", note: "INC-4412" });
+  await page.getByRole("button", { name: "Undo" }).click();
+  await page.getByText("someone has paused it again").waitFor();
+  expect((await queue("emails.send"))?.paused).toBe(true);
+
+  await page.getByRole("button", { name: "Actions for emails.send" }).click();
+  const resumed = page.waitForRequest("**/ResumeQueue");
+  await page.getByRole("menuitem", { name: "Resume" }).click();
+  expect((await resumed).postDataJSON().pauseId).toMatch(/^\d+$/);
+  await server.rpc.queue.resumeQueue({ name: "emails.send" });
+});
+
 it("destroys a queue only after its name was typed", async () => {
   const { page } = await open(`${server.ui}queues`);
   await page.getByRole("button", { name: "Actions for thumbnails" }).click();

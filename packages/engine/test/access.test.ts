@@ -31,8 +31,8 @@ test("only these queries ignore their tenant", () => {
       isNamespaceStopped`,
     "They read the tables of the whole server, whose services check access.": `apiKey apiKeys auditRecords memberRecords
       namespace namespaces previewPurge role roles rolesOfKey ssoSettings deletedNamespaces`,
-    "The server selects the caller's queues or namespace.":
-      "limitMetrics queuesOfIdleWorker postponedJobsFor refusesFetch spentTodayUsd usageSince usageWalk workerOrder",
+    "The server selects the caller's queues or namespace.": `limitMetrics queuesOfIdleWorker postponedJobsFor refusesFetch spentTodayUsd usageSince usageWalk workerOrder
+      workerPauseId`,
   };
   const ignoring = ([lifecycle, ...features] as readonly Feature[])
     .flatMap(({ queries = {} }) => Object.entries(queries))

@@ -3754,7 +3754,8 @@ type BulkPreview struct {
 	// Count is the number of jobs that match the filter.
 	Count int64
 
-	// Eligible is how many of the matching jobs are in a state that allows the action.
+	// Eligible is how many of the matching jobs are in a state that allows the action. For a retry, this leaves out
+	// those among the first 10,000 that cannot continue, such as a job that has been retried as a new one.
 	Eligible int64
 
 	// Token is a token that you can pass to `Bulk` to apply the action to exactly these jobs.
@@ -3766,7 +3767,7 @@ type BulkPreview struct {
 	// Groups lists the number of matching jobs for each queue, state and reason for waiting, largest group first.
 	Groups []BulkGroup
 
-	// Sample lists the IDs of the first few matching jobs.
+	// Sample lists the IDs of a few matching jobs, eligible ones first.
 	Sample []string
 
 	// DamagedJobIDs lists the jobs that were left out although they may match, because their payloads are damaged

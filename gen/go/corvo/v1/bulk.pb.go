@@ -443,7 +443,8 @@ type PreviewBulkResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of jobs that match the filter.
 	Count int64 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
-	// How many of the matching jobs are in a state that allows the action.
+	// How many of the matching jobs are in a state that allows the action. For a retry, this leaves out those among the
+	// first 10,000 that cannot continue, such as a job that has been retried as a new one.
 	Eligible int64 `protobuf:"varint,2,opt,name=eligible,proto3" json:"eligible,omitempty"`
 	// A token that you can pass to `Bulk` to apply the action to exactly these jobs.
 	Token string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
@@ -451,7 +452,7 @@ type PreviewBulkResponse struct {
 	ExpiresAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
 	// The number of matching jobs for each queue, state and reason for waiting, largest group first.
 	Groups []*BulkGroup `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
-	// The IDs of the first few matching jobs.
+	// The IDs of a few matching jobs, eligible ones first.
 	Sample []string `protobuf:"bytes,6,rep,name=sample,proto3" json:"sample,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`

@@ -2304,7 +2304,9 @@ type Worker struct {
 	// The patterns that the worker fetches from. `queues` includes the existing queues that match them.
 	Patterns []string `protobuf:"bytes,14,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	// True if the worker has made no request for a minute. It then no longer counts as a worker of its queues.
-	Offline       bool `protobuf:"varint,15,opt,name=offline,proto3" json:"offline,omitempty"`
+	Offline bool `protobuf:"varint,15,opt,name=offline,proto3" json:"offline,omitempty"`
+	// Identifies the latest `order`. Send it when you resume, so that you do not cancel someone else's newer order.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2444,6 +2446,13 @@ func (x *Worker) GetOffline() bool {
 	return false
 }
 
+func (x *Worker) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
+	}
+	return ""
+}
+
 // The parameters of `QuietWorker`.
 type QuietWorkerRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2515,7 +2524,9 @@ func (x *QuietWorkerRequest) GetValidateOnly() bool {
 type QuietWorkerResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `quiet`.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// The `pause_id` with which you can undo this request. It is not set if the worker already had an order.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2553,6 +2564,13 @@ func (*QuietWorkerResponse) Descriptor() ([]byte, []int) {
 func (x *QuietWorkerResponse) GetStatus() string {
 	if x != nil {
 		return x.Status
+	}
+	return ""
+}
+
+func (x *QuietWorkerResponse) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
 	}
 	return ""
 }
@@ -2681,7 +2699,10 @@ type ResumeWorkerRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Resumes only if the worker still has the `pause_id` that you saw. After a newer order, the request
+	// fails with `WRONG_STATE`.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2735,6 +2756,13 @@ func (x *ResumeWorkerRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *ResumeWorkerRequest) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
+	}
+	return ""
 }
 
 // The result of `ResumeWorker`.
@@ -2990,7 +3018,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"o\n" +
 	"\x13ListWorkersResponse\x122\n" +
 	"\aworkers\x18\x01 \x03(\v2\x10.corvo.v1.WorkerB\x06\x8a\xb5\x18\x02\x18\x01R\aworkers\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xca\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xee\x03\n" +
 	"\x06Worker\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12$\n" +
 	"\bhostname\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\tR\bhostname\x12 \n" +
@@ -3009,28 +3037,31 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\aversion\x18\f \x01(\tR\aversion\x12\x17\n" +
 	"\ajob_ids\x18\r \x03(\tR\x06jobIds\x12\x1a\n" +
 	"\bpatterns\x18\x0e \x03(\tR\bpatterns\x12\x18\n" +
-	"\aoffline\x18\x0f \x01(\bR\aoffline\"\x87\x01\n" +
+	"\aoffline\x18\x0f \x01(\bR\aoffline\x12\"\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\"\x87\x01\n" +
 	"\x12QuietWorkerRequest\x12\x1b\n" +
 	"\x02id\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x01X\x01`\xff\x01R\x02id\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"5\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"[\n" +
 	"\x13QuietWorkerResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"~\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12$\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\b\x8a\xb5\x18\x04 \x01@\x01R\apauseId\"~\n" +
 	"\x11StopWorkerRequest\x12\x1b\n" +
 	"\x02id\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x01X\x01`\xff\x01R\x02id\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"4\n" +
 	"\x12StopWorkerResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x80\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xa9\x01\n" +
 	"\x13ResumeWorkerRequest\x12\x1b\n" +
 	"\x02id\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x01X\x01`\xff\x01R\x02id\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"6\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12'\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xf8\x02\x02R\apauseId\"6\n" +
 	"\x14ResumeWorkerResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xd0\v\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xd6\v\n" +
 	"\x0eClusterService\x12\x93\x01\n" +
 	"\x10GetClusterStatus\x12!.corvo.v1.GetClusterStatusRequest\x1a\".corvo.v1.GetClusterStatusResponse\"8\xa2\xb5\x18\x13\n" +
 	"\acluster\x12\x04read\x18\x03 \x01\x82\xd3\xe4\x93\x02\x18\x12\x16/api/v1/cluster/status\x90\x02\x01\x12\x95\x01\n" +
@@ -3052,8 +3083,8 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\aworkers\x12\x05write\x18\x06 \x04\xaa\xb5\x18\x02\b=\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/workers/{id}/quiet\x12\x8b\x01\n" +
 	"\n" +
 	"StopWorker\x12\x1b.corvo.v1.StopWorkerRequest\x1a\x1c.corvo.v1.StopWorkerResponse\"B\xa2\xb5\x18\x14\n" +
-	"\aworkers\x12\x05write\x18\x06 \x04\xaa\xb5\x18\x02\b>\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/api/v1/workers/{id}/stop\x12\x94\x01\n" +
-	"\fResumeWorker\x12\x1d.corvo.v1.ResumeWorkerRequest\x1a\x1e.corvo.v1.ResumeWorkerResponse\"E\xa2\xb5\x18\x15\n" +
+	"\aworkers\x12\x05write\x18\x06 \x04\xaa\xb5\x18\x02\b>\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/api/v1/workers/{id}/stop\x12\x9a\x01\n" +
+	"\fResumeWorker\x12\x1d.corvo.v1.ResumeWorkerRequest\x1a\x1e.corvo.v1.ResumeWorkerResponse\"K\x92\xb5\x18\x02@\x01\xa2\xb5\x18\x15\n" +
 	"\aworkers\x12\x06resume\x18\x06 \x04\xaa\xb5\x18\x02\b?\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/workers/{id}/resumeB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (

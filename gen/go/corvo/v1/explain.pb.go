@@ -485,7 +485,9 @@ type Remedy struct {
 	// The suggested new value of a limit.
 	Value int64 `protobuf:"varint,5,opt,name=value,proto3" json:"value,omitempty"`
 	// The namespace of the pattern or limit, if it is not the one that you made the request in.
-	Namespace     string `protobuf:"bytes,6,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Namespace string `protobuf:"bytes,6,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// The `pause_id` of the queue, pattern or key to resume.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -558,6 +560,13 @@ func (x *Remedy) GetValue() int64 {
 func (x *Remedy) GetNamespace() string {
 	if x != nil {
 		return x.Namespace
+	}
+	return ""
+}
+
+func (x *Remedy) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
 	}
 	return ""
 }
@@ -851,14 +860,15 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x16\n" +
 	"\x06detail\x18\v \x01(\tR\x06detail\x12(\n" +
 	"\x06remedy\x18\f \x01(\v2\x10.corvo.v1.RemedyR\x06remedy\x12\x10\n" +
-	"\x03key\x18\r \x01(\tR\x03key\"\xa9\x01\n" +
+	"\x03key\x18\r \x01(\tR\x03key\"\xcd\x01\n" +
 	"\x06Remedy\x12.\n" +
 	"\x06action\x18\x01 \x01(\x0e2\x16.corvo.v1.RemedyActionR\x06action\x12\x15\n" +
 	"\x06job_id\x18\x02 \x01(\tR\x05jobId\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x05 \x01(\x03R\x05value\x12\x1c\n" +
-	"\tnamespace\x18\x06 \x01(\tR\tnamespace\"\x99\x01\n" +
+	"\tnamespace\x18\x06 \x01(\tR\tnamespace\x12\"\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\"\x99\x01\n" +
 	"\tRootCause\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12/\n" +

@@ -294,7 +294,9 @@ type LimitKey struct {
 	// The concurrency and rate settings that you gave this key with `SetLimitKey`, if any.
 	Own *LimitOverride `protobuf:"bytes,12,opt,name=own,proto3" json:"own,omitempty"`
 	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
-	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
+	Version string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
+	// Identifies the latest pause. Send it when you resume, so that you do not end someone else's newer pause.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -416,6 +418,13 @@ func (x *LimitKey) GetOwn() *LimitOverride {
 func (x *LimitKey) GetVersion() string {
 	if x != nil {
 		return x.Version
+	}
+	return ""
+}
+
+func (x *LimitKey) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
 	}
 	return ""
 }
@@ -1379,7 +1388,10 @@ type ResumeLimitKeyRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Resumes only if the key still has the `pause_id` that you saw. After a newer pause, the request
+	// fails with `WRONG_STATE`.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1440,6 +1452,13 @@ func (x *ResumeLimitKeyRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *ResumeLimitKeyRequest) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
+	}
+	return ""
 }
 
 // The result of `ResumeLimitKey`.
@@ -1652,7 +1671,7 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\fburst_is_set\x18\r \x01(\bR\n" +
 	"burstIsSet\x12\x1a\n" +
 	"\bpatterns\x18\x0e \x03(\tR\bpatterns\x12\x19\n" +
-	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\xe5\x03\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\x89\x04\n" +
 	"\bLimitKey\x12\x18\n" +
 	"\x03key\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03key\x125\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x17.corvo.v1.LimitKeyStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12 \n" +
@@ -1670,7 +1689,8 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\aopensAt\x12/\n" +
 	"\aholders\x18\v \x03(\v2\x15.corvo.v1.LimitHolderR\aholders\x12)\n" +
 	"\x03own\x18\f \x01(\v2\x17.corvo.v1.LimitOverrideR\x03own\x12\x19\n" +
-	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\xa5\x01\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\x12\"\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\"\xa5\x01\n" +
 	"\rLimitOverride\x12%\n" +
 	"\vconcurrency\x18\x01 \x01(\rH\x00R\vconcurrency\x88\x01\x01\x12\x17\n" +
 	"\x04rate\x18\x02 \x01(\rH\x01R\x04rate\x88\x01\x01\x12%\n" +
@@ -1739,13 +1759,14 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"=\n" +
 	"\x15PauseLimitKeyResponse\x12$\n" +
-	"\x03key\x18\x01 \x01(\v2\x12.corvo.v1.LimitKeyR\x03key\"\xbd\x01\n" +
+	"\x03key\x18\x01 \x01(\v2\x12.corvo.v1.LimitKeyR\x03key\"\xe6\x01\n" +
 	"\x15ResumeLimitKeyRequest\x12;\n" +
 	"\x04name\x18\x01 \x01(\tB'\x8a\xb5\x18#@\x04X\x01`@\x92\x01\x1a[A-Za-z0-9][A-Za-z0-9._-]*R\x04name\x12\x19\n" +
 	"\x03key\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x03key\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\">\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12'\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xf8\x02\x02R\apauseId\">\n" +
 	"\x16ResumeLimitKeyResponse\x12$\n" +
 	"\x03key\x18\x01 \x01(\v2\x12.corvo.v1.LimitKeyR\x03key\"\xc5\x01\n" +
 	"\x14ListLimitKeysRequest\x129\n" +

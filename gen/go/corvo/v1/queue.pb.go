@@ -171,7 +171,10 @@ type Queue struct {
 	PausedByPattern string `protobuf:"bytes,182,opt,name=paused_by_pattern,json=pausedByPattern,proto3" json:"paused_by_pattern,omitempty"`
 	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change. Only
 	// `GetQueue` returns it.
-	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
+	Version string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
+	// Identifies the latest pause of a paused queue, or of `paused_by_pattern` if that is set. Send it when you resume,
+	// so that you do not end someone else's newer pause.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -440,6 +443,13 @@ func (x *Queue) GetPausedByPattern() string {
 func (x *Queue) GetVersion() string {
 	if x != nil {
 		return x.Version
+	}
+	return ""
+}
+
+func (x *Queue) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
 	}
 	return ""
 }
@@ -1128,7 +1138,9 @@ func (x *PauseQueueRequest) GetNote() string {
 type PauseQueueResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `paused`.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// The `pause_id` with which you can undo this request. It is not set if the queue was already paused.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1170,6 +1182,13 @@ func (x *PauseQueueResponse) GetStatus() string {
 	return ""
 }
 
+func (x *PauseQueueResponse) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
+	}
+	return ""
+}
+
 // The parameters of `ResumeQueue`.
 type ResumeQueueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1180,7 +1199,10 @@ type ResumeQueueRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Resumes only if the queue still has the `pause_id` that you saw. After a newer pause, the request
+	// fails with `WRONG_STATE`.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1234,6 +1256,13 @@ func (x *ResumeQueueRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *ResumeQueueRequest) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
+	}
+	return ""
 }
 
 // The result of `ResumeQueue`.
@@ -1410,8 +1439,8 @@ type ClearQueueRequest struct {
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
 	// Keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
 	KeepDelayed bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`
-	// The token from a dry run. Jobs that were enqueued after the dry run are kept. If the request would still delete more
-	// jobs than the dry run has counted, it fails with `SCOPE_CHANGED`.
+	// The token from a dry run. Jobs that have been enqueued, have become pending or have run since then are kept. If
+	// the request would still delete more jobs than the dry run has counted, it fails with `SCOPE_CHANGED`.
 	Token         string `protobuf:"bytes,255,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2540,7 +2569,9 @@ func (x *PauseQueuesRequest) GetNote() string {
 type PauseQueuesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of existing queues that match the pattern.
-	Matched       int32 `protobuf:"varint,1,opt,name=matched,proto3" json:"matched,omitempty"`
+	Matched int32 `protobuf:"varint,1,opt,name=matched,proto3" json:"matched,omitempty"`
+	// The `pause_id` with which you can undo this request. It is not set if the pattern was already paused.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2582,6 +2613,13 @@ func (x *PauseQueuesResponse) GetMatched() int32 {
 	return 0
 }
 
+func (x *PauseQueuesResponse) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
+	}
+	return ""
+}
+
 // The parameters of `ResumeQueues`.
 type ResumeQueuesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2592,7 +2630,10 @@ type ResumeQueuesRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or else the number
 	// of matching queues.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Resumes only if the pattern's queues still have the `pause_id` that you saw. After a newer pause, the request
+	// fails with `WRONG_STATE`.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2646,6 +2687,13 @@ func (x *ResumeQueuesRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *ResumeQueuesRequest) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
+	}
+	return ""
 }
 
 // The result of `ResumeQueues`.
@@ -2721,8 +2769,8 @@ type ClearQueuesRequest struct {
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
 	// Keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
 	KeepDelayed bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`
-	// The token from a dry run. Jobs that were enqueued after the dry run are kept. If the request would still delete more
-	// jobs than the dry run has counted, it fails with `SCOPE_CHANGED`.
+	// The token from a dry run. Jobs that have been enqueued, have become pending or have run since then are kept. If
+	// the request would still delete more jobs than the dry run has counted, it fails with `SCOPE_CHANGED`.
 	Token         string `protobuf:"bytes,255,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3015,7 +3063,7 @@ var File_corvo_v1_queue_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8d\n" +
+	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\n" +
 	"\n" +
 	"\x05Queue\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x1e\n" +
@@ -3055,7 +3103,8 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\frolling_back\x18\xb8\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\vrollingBack\x12\x1f\n" +
 	"\x06parked\x18\xb9\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06parked\x12+\n" +
 	"\x11paused_by_pattern\x18\xb6\x01 \x01(\tR\x0fpausedByPattern\x12\x19\n" +
-	"\aversion\x18\x93\x02 \x01(\tR\aversion\"f\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\x12\"\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\"f\n" +
 	"\vAwaitedStep\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12;\n" +
 	"\vwaiting_for\x18\x02 \x01(\x0e2\x12.corvo.v1.WaitKindB\x06\x8a\xb5\x18\x02\x18\x01R\n" +
@@ -3107,14 +3156,16 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
-	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note:\x06\x9a\xb5\x18\x02\b\x01\"4\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note:\x06\x9a\xb5\x18\x02\b\x01\"Z\n" +
 	"\x12PauseQueueResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x83\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12$\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\b\x8a\xb5\x18\x04 \x01@\x01R\apauseId\"\xac\x01\n" +
 	"\x12ResumeQueueRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"5\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12'\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xf8\x02\x02R\apauseId\"5\n" +
 	"\x13ResumeQueueResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x82\x01\n" +
 	"\x11DrainQueueRequest\x12\x1f\n" +
@@ -3123,15 +3174,15 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"4\n" +
 	"\x12DrainQueueResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xe7\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xed\x02\n" +
 	"\x11ClearQueueRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
 	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\x12!\n" +
-	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\x12\x92\x01\n" +
-	"\x05token\x18\xff\x01 \x01(\tB{\x8a\xb5\x18w@\x01\x92\x01\x17[0-9]{1,15}-[0-9]{1,15}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\xcc\x01\n" +
+	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\x12\x98\x01\n" +
+	"\x05token\x18\xff\x01 \x01(\tB\x80\x01\x8a\xb5\x18|@\x01\x92\x01\x1c[0-9]{1,15}(-[0-9]{1,15}){3}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\xcc\x01\n" +
 	"\x12ClearQueueResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x12\n" +
 	"\x04kept\x18d \x01(\x05R\x04kept\x12&\n" +
@@ -3140,13 +3191,13 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\x05token\x18\x80\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x05tokenB\x0f\n" +
 	"\r_would_deleteB\n" +
 	"\n" +
-	"\b_deleted\"\x99\x02\n" +
+	"\b_deleted\"\x9f\x02\n" +
 	"\x13DestroyQueueRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x92\x01\n" +
-	"\x05token\x18\xff\x01 \x01(\tB{\x8a\xb5\x18w@\x01\x92\x01\x17[0-9]{1,15}-[0-9]{1,15}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\x8f\x01\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x98\x01\n" +
+	"\x05token\x18\xff\x01 \x01(\tB\x80\x01\x8a\xb5\x18|@\x01\x92\x01\x1c[0-9]{1,15}(-[0-9]{1,15}){3}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\x8f\x01\n" +
 	"\x14DestroyQueueResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
 	"\fwould_delete\x18\xff\x01 \x01(\x05H\x00R\vwouldDelete\x88\x01\x01\x12\x1d\n" +
@@ -3213,17 +3264,19 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
-	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80\x02R\x04note\"7\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80\x02R\x04note\"]\n" +
 	"\x13PauseQueuesResponse\x12 \n" +
-	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\"\xff\x01\n" +
+	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12$\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\b\x8a\xb5\x18\x04 \x01@\x01R\apauseId\"\xa8\x02\n" +
 	"\x13ResumeQueuesRequest\x12\x99\x01\n" +
 	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"c\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12'\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xf8\x02\x02R\apauseId\"c\n" +
 	"\x14ResumeQueuesResponse\x12 \n" +
 	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12)\n" +
-	"\fstill_paused\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\vstillPaused\"\x88\x04\n" +
+	"\fstill_paused\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\vstillPaused\"\x8e\x04\n" +
 	"\x12ClearQueuesRequest\x12\x99\x01\n" +
 	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12#\n" +
 	"\aconfirm\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\aconfirm\x12&\n" +
@@ -3231,8 +3284,8 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
 	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\x12!\n" +
-	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\x12\x92\x01\n" +
-	"\x05token\x18\xff\x01 \x01(\tB{\x8a\xb5\x18w@\x01\x92\x01\x17[0-9]{1,15}-[0-9]{1,15}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\xd7\x01\n" +
+	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\x12\x98\x01\n" +
+	"\x05token\x18\xff\x01 \x01(\tB\x80\x01\x8a\xb5\x18|@\x01\x92\x01\x1c[0-9]{1,15}(-[0-9]{1,15}){3}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\xd7\x01\n" +
 	"\x13ClearQueuesResponse\x12 \n" +
 	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12\x1a\n" +
 	"\x04kept\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x04kept\x12&\n" +
@@ -3257,7 +3310,7 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\x12WAIT_KIND_QUESTION\x10\x03\x12\x13\n" +
 	"\x0fWAIT_KIND_CHILD\x10\x04\x12\x12\n" +
 	"\x0eWAIT_KIND_RACE\x10\x05\x12\x15\n" +
-	"\x11WAIT_KIND_ATTEMPT\x10\x062\x92\x16\n" +
+	"\x11WAIT_KIND_ATTEMPT\x10\x062\x96\x16\n" +
 	"\fQueueService\x12\x82\x01\n" +
 	"\n" +
 	"ListQueues\x12\x1b.corvo.v1.ListQueuesRequest\x1a\x1c.corvo.v1.ListQueuesResponse\"9\xa2\xb5\x18\x14\n" +
@@ -3268,8 +3321,8 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\x04jobs\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x1c\x12\x1a/api/v1/jobs/waiting-steps\x90\x02\x01\x12\x9f\x01\n" +
 	"\n" +
 	"PauseQueue\x12\x1b.corvo.v1.PauseQueueRequest\x1a\x1c.corvo.v1.PauseQueueResponse\"V\x92\xb5\x18\x0f2\vQUEUE_ERROR@\x01\xa2\xb5\x18\x13\n" +
-	"\x06queues\x12\x05pause\x18\x06 \x02\xaa\xb5\x18\x02\b\x11\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/queues/{name}/pause\x12\xa2\x01\n" +
-	"\vResumeQueue\x12\x1c.corvo.v1.ResumeQueueRequest\x1a\x1d.corvo.v1.ResumeQueueResponse\"V\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
+	"\x06queues\x12\x05pause\x18\x06 \x02\xaa\xb5\x18\x02\b\x11\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/queues/{name}/pause\x12\xa4\x01\n" +
+	"\vResumeQueue\x12\x1c.corvo.v1.ResumeQueueRequest\x1a\x1d.corvo.v1.ResumeQueueResponse\"X\x92\xb5\x18\x0f2\vQUEUE_ERROR@\x01\xa2\xb5\x18\x14\n" +
 	"\x06queues\x12\x06resume\x18\x06 \x02\xaa\xb5\x18\x02\b\x12\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/queues/{name}/resume\x12\x9d\x01\n" +
 	"\n" +
 	"DrainQueue\x12\x1b.corvo.v1.DrainQueueRequest\x1a\x1c.corvo.v1.DrainQueueResponse\"T\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x13\n" +
@@ -3290,8 +3343,8 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\vCountQueues\x12\x1c.corvo.v1.CountQueuesRequest\x1a\x1d.corvo.v1.CountQueuesResponse\"W\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
 	"\x06queues\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02%\x12#/api/v1/queues/-/patterns/{pattern}\x90\x02\x01\x12\xb0\x01\n" +
 	"\vPauseQueues\x12\x1c.corvo.v1.PauseQueuesRequest\x1a\x1d.corvo.v1.PauseQueuesResponse\"d\x92\xb5\x18\x0f2\vQUEUE_ERROR@\x01\xa2\xb5\x18\x13\n" +
-	"\x06queues\x12\x05pause\x18\x06 \x02\xaa\xb5\x18\x02\bK\x82\xd3\xe4\x93\x02.:\x01*\")/api/v1/queues/-/patterns/{pattern}/pause\x12\xb3\x01\n" +
-	"\fResumeQueues\x12\x1d.corvo.v1.ResumeQueuesRequest\x1a\x1e.corvo.v1.ResumeQueuesResponse\"d\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
+	"\x06queues\x12\x05pause\x18\x06 \x02\xaa\xb5\x18\x02\bK\x82\xd3\xe4\x93\x02.:\x01*\")/api/v1/queues/-/patterns/{pattern}/pause\x12\xb5\x01\n" +
+	"\fResumeQueues\x12\x1d.corvo.v1.ResumeQueuesRequest\x1a\x1e.corvo.v1.ResumeQueuesResponse\"f\x92\xb5\x18\x0f2\vQUEUE_ERROR@\x01\xa2\xb5\x18\x14\n" +
 	"\x06queues\x12\x06resume\x18\x06 \x02\xaa\xb5\x18\x02\bM\x82\xd3\xe4\x93\x02/:\x01*\"*/api/v1/queues/-/patterns/{pattern}/resume\x12\xae\x01\n" +
 	"\vClearQueues\x12\x1c.corvo.v1.ClearQueuesRequest\x1a\x1d.corvo.v1.ClearQueuesResponse\"b\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x13\n" +
 	"\x06queues\x12\x05clear\x18\x06 \x02\xaa\xb5\x18\x02\bN\x82\xd3\xe4\x93\x02.:\x01*\")/api/v1/queues/-/patterns/{pattern}/clear\x12\xac\x01\n" +

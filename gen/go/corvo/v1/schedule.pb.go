@@ -779,7 +779,9 @@ type Schedule struct {
 	// have retried appears once for each time that it finished.
 	RecentOutcomes []string `protobuf:"bytes,23,rep,name=recent_outcomes,json=recentOutcomes,proto3" json:"recent_outcomes,omitempty"`
 	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
-	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
+	Version string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
+	// Identifies the latest pause. Send it when you resume, so that you do not end someone else's newer pause.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -978,6 +980,13 @@ func (x *Schedule) GetRecentOutcomes() []string {
 func (x *Schedule) GetVersion() string {
 	if x != nil {
 		return x.Version
+	}
+	return ""
+}
+
+func (x *Schedule) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
 	}
 	return ""
 }
@@ -1396,7 +1405,9 @@ func (x *PauseScheduleRequest) GetValidateOnly() bool {
 
 // The result of `PauseSchedule`.
 type PauseScheduleResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The `pause_id` with which you can undo this request. It is not set if the schedule was already paused.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1431,6 +1442,13 @@ func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
 	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{14}
 }
 
+func (x *PauseScheduleResponse) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
+	}
+	return ""
+}
+
 // The parameters of `ResumeSchedule`.
 type ResumeScheduleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1441,7 +1459,10 @@ type ResumeScheduleRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Resumes only if the schedule still has the `pause_id` that you saw. After a newer pause, the request
+	// fails with `WRONG_STATE`.
+	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1495,6 +1516,13 @@ func (x *ResumeScheduleRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *ResumeScheduleRequest) GetPauseId() string {
+	if x != nil {
+		return x.PauseId
+	}
+	return ""
 }
 
 // The result of `ResumeSchedule`.
@@ -1867,7 +1895,7 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"=\n" +
 	"\x19DeleteScheduleSetResponse\x12 \n" +
-	"\adeleted\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\"\xfb\a\n" +
+	"\adeleted\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\"\x9f\b\n" +
 	"\bSchedule\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x18\n" +
 	"\x02id\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12\x1a\n" +
@@ -1896,7 +1924,8 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x03set\x18\x15 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x03set\x12:\n" +
 	"\vlast_run_at\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\tlastRunAt\x12'\n" +
 	"\x0frecent_outcomes\x18\x17 \x03(\tR\x0erecentOutcomes\x12\x19\n" +
-	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\xe3\x01\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\x12\"\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\"\xe3\x01\n" +
 	"\x14ListSchedulesRequest\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\x96\x01\n" +
 	"\n" +
@@ -1922,13 +1951,15 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x17\n" +
-	"\x15PauseScheduleResponse\"\x86\x01\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"=\n" +
+	"\x15PauseScheduleResponse\x12$\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\b\x8a\xb5\x18\x04 \x01@\x01R\apauseId\"\xaf\x01\n" +
 	"\x15ResumeScheduleRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x18\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12'\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xf8\x02\x02R\apauseId\"\x18\n" +
 	"\x16ResumeScheduleResponse\"\x8b\x01\n" +
 	"\x12RunScheduleRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
@@ -1959,7 +1990,7 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x1bCATCH_UP_POLICY_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14CATCH_UP_POLICY_LAST\x10\x01\x12\x18\n" +
 	"\x14CATCH_UP_POLICY_NONE\x10\x02\x12\x17\n" +
-	"\x13CATCH_UP_POLICY_ALL\x10\x032\xda\x0e\n" +
+	"\x13CATCH_UP_POLICY_ALL\x10\x032\xdc\x0e\n" +
 	"\x0fScheduleService\x12\xce\x01\n" +
 	"\vPutSchedule\x12\x1c.corvo.v1.PutScheduleRequest\x1a\x1d.corvo.v1.PutScheduleResponse\"\x81\x01\x92\xb5\x18 \b\xc9\x01\x12\breplaced\x18\xc8\x012\x0eSCHEDULE_ERROR\xa2\xb5\x18\x18\n" +
 	"\tschedules\x12\x05write\x18\x06 \x02@\x01\xaa\xb5\x18\x02\b\"\x82\xd3\xe4\x93\x025:\x01*Z\x1d:\x01*\x1a\x18/api/v1/schedules/{name}\"\x11/api/v1/schedules\x12\xbe\x01\n" +
@@ -1974,8 +2005,8 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x0eDeleteSchedule\x12\x1f.corvo.v1.DeleteScheduleRequest\x1a .corvo.v1.DeleteScheduleResponse\"`\x92\xb5\x18\x19*\adeleted2\x0eSCHEDULE_ERROR\xa2\xb5\x18\x19\n" +
 	"\tschedules\x12\x06delete\x18\x06 \x02@\x01\xaa\xb5\x18\x02\b#\x82\xd3\xe4\x93\x02\x1a*\x18/api/v1/schedules/{name}\x12\xb9\x01\n" +
 	"\rPauseSchedule\x12\x1e.corvo.v1.PauseScheduleRequest\x1a\x1f.corvo.v1.PauseScheduleResponse\"g\x92\xb5\x18\x18*\x06paused2\x0eSCHEDULE_ERROR\xa2\xb5\x18\x18\n" +
-	"\tschedules\x12\x05pause\x18\x06 \x02@\x01\xaa\xb5\x18\x02\b$\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/schedules/{name}/pause\x12\xbf\x01\n" +
-	"\x0eResumeSchedule\x12\x1f.corvo.v1.ResumeScheduleRequest\x1a .corvo.v1.ResumeScheduleResponse\"j\x92\xb5\x18\x19*\aresumed2\x0eSCHEDULE_ERROR\xa2\xb5\x18\x19\n" +
+	"\tschedules\x12\x05pause\x18\x06 \x02@\x01\xaa\xb5\x18\x02\b$\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/schedules/{name}/pause\x12\xc1\x01\n" +
+	"\x0eResumeSchedule\x12\x1f.corvo.v1.ResumeScheduleRequest\x1a .corvo.v1.ResumeScheduleResponse\"l\x92\xb5\x18\x1b*\aresumed2\x0eSCHEDULE_ERROR@\x01\xa2\xb5\x18\x19\n" +
 	"\tschedules\x12\x06resume\x18\x06 \x02@\x01\xaa\xb5\x18\x02\b%\x82\xd3\xe4\x93\x02$:\x01*\"\x1f/api/v1/schedules/{name}/resume\x12\xc3\x01\n" +
 	"\vRunSchedule\x12\x1c.corvo.v1.RunScheduleRequest\x1a\x1d.corvo.v1.RunScheduleResponse\"w\x92\xb5\x18(\b\xc9\x01\x12\x10duplicate,merged\x18\xc8\x012\x0eSCHEDULE_ERROR\xa2\xb5\x18\x18\n" +
 	"\tschedules\x12\x05write\x18\x06 \x02@\x01\xaa\xb5\x18\x04\b&\x18\x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/schedules/{name}/run\x12\xaf\x01\n" +

@@ -406,7 +406,7 @@ class ListWorkersResponse(_message.Message):
     def __init__(self, workers: _Optional[_Iterable[_Union[Worker, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class Worker(_message.Message):
-    __slots__ = ("id", "hostname", "queues", "last_heartbeat", "started_at", "active", "sdk", "sdk_version", "slots", "order", "capabilities", "version", "job_ids", "patterns", "offline")
+    __slots__ = ("id", "hostname", "queues", "last_heartbeat", "started_at", "active", "sdk", "sdk_version", "slots", "order", "capabilities", "version", "job_ids", "patterns", "offline", "pause_id")
     ID_FIELD_NUMBER: _ClassVar[int]
     HOSTNAME_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
@@ -422,6 +422,7 @@ class Worker(_message.Message):
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     PATTERNS_FIELD_NUMBER: _ClassVar[int]
     OFFLINE_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
     id: str
     hostname: str
     queues: str
@@ -437,7 +438,8 @@ class Worker(_message.Message):
     job_ids: _containers.RepeatedScalarFieldContainer[str]
     patterns: _containers.RepeatedScalarFieldContainer[str]
     offline: bool
-    def __init__(self, id: _Optional[str] = ..., hostname: _Optional[str] = ..., queues: _Optional[str] = ..., last_heartbeat: _Optional[str] = ..., started_at: _Optional[str] = ..., active: _Optional[int] = ..., sdk: _Optional[str] = ..., sdk_version: _Optional[str] = ..., slots: _Optional[int] = ..., order: _Optional[str] = ..., capabilities: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., patterns: _Optional[_Iterable[str]] = ..., offline: _Optional[bool] = ...) -> None: ...
+    pause_id: str
+    def __init__(self, id: _Optional[str] = ..., hostname: _Optional[str] = ..., queues: _Optional[str] = ..., last_heartbeat: _Optional[str] = ..., started_at: _Optional[str] = ..., active: _Optional[int] = ..., sdk: _Optional[str] = ..., sdk_version: _Optional[str] = ..., slots: _Optional[int] = ..., order: _Optional[str] = ..., capabilities: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., patterns: _Optional[_Iterable[str]] = ..., offline: _Optional[bool] = ..., pause_id: _Optional[str] = ...) -> None: ...
 
 class QuietWorkerRequest(_message.Message):
     __slots__ = ("id", "request_id", "validate_only")
@@ -450,10 +452,12 @@ class QuietWorkerRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class QuietWorkerResponse(_message.Message):
-    __slots__ = ("status",)
+    __slots__ = ("status", "pause_id")
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    pause_id: str
+    def __init__(self, status: _Optional[str] = ..., pause_id: _Optional[str] = ...) -> None: ...
 
 class StopWorkerRequest(_message.Message):
     __slots__ = ("id", "request_id", "validate_only")
@@ -472,14 +476,16 @@ class StopWorkerResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ResumeWorkerRequest(_message.Message):
-    __slots__ = ("id", "request_id", "validate_only")
+    __slots__ = ("id", "request_id", "validate_only", "pause_id")
     ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
     id: str
     request_id: str
     validate_only: bool
-    def __init__(self, id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    pause_id: str
+    def __init__(self, id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pause_id: _Optional[str] = ...) -> None: ...
 
 class ResumeWorkerResponse(_message.Message):
     __slots__ = ("status",)

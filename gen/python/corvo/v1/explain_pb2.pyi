@@ -143,20 +143,22 @@ class ExplainReason(_message.Message):
     def __init__(self, code: _Optional[_Union[ExplainReasonCode, str]] = ..., message: _Optional[str] = ..., until: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., job_ids: _Optional[_Iterable[str]] = ..., workers: _Optional[_Iterable[str]] = ..., name: _Optional[str] = ..., limit: _Optional[int] = ..., current: _Optional[int] = ..., actor: _Optional[str] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., detail: _Optional[str] = ..., remedy: _Optional[_Union[Remedy, _Mapping]] = ..., key: _Optional[str] = ...) -> None: ...
 
 class Remedy(_message.Message):
-    __slots__ = ("action", "job_id", "name", "key", "value", "namespace")
+    __slots__ = ("action", "job_id", "name", "key", "value", "namespace", "pause_id")
     ACTION_FIELD_NUMBER: _ClassVar[int]
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
     action: RemedyAction
     job_id: str
     name: str
     key: str
     value: int
     namespace: str
-    def __init__(self, action: _Optional[_Union[RemedyAction, str]] = ..., job_id: _Optional[str] = ..., name: _Optional[str] = ..., key: _Optional[str] = ..., value: _Optional[int] = ..., namespace: _Optional[str] = ...) -> None: ...
+    pause_id: str
+    def __init__(self, action: _Optional[_Union[RemedyAction, str]] = ..., job_id: _Optional[str] = ..., name: _Optional[str] = ..., key: _Optional[str] = ..., value: _Optional[int] = ..., namespace: _Optional[str] = ..., pause_id: _Optional[str] = ...) -> None: ...
 
 class RootCause(_message.Message):
     __slots__ = ("job_id", "queue", "reason", "via_job_ids")

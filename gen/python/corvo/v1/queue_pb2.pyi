@@ -31,7 +31,7 @@ WAIT_KIND_RACE: WaitKind
 WAIT_KIND_ATTEMPT: WaitKind
 
 class Queue(_message.Message):
-    __slots__ = ("name", "paused", "max_concurrency", "rate_limit", "rate_window_ms", "created_at", "pending", "active", "held", "completed", "dead", "scheduled", "retrying", "cancelled", "enqueued", "failed", "oldest_pending_at", "max_depth", "in_per_second", "out_per_second", "workers", "why", "trend", "max_group_depth", "ageing_ms", "retention", "text_index", "unfinished_bytes", "finished_bytes", "waiting", "rolling_back", "parked", "paused_by_pattern", "version")
+    __slots__ = ("name", "paused", "max_concurrency", "rate_limit", "rate_window_ms", "created_at", "pending", "active", "held", "completed", "dead", "scheduled", "retrying", "cancelled", "enqueued", "failed", "oldest_pending_at", "max_depth", "in_per_second", "out_per_second", "workers", "why", "trend", "max_group_depth", "ageing_ms", "retention", "text_index", "unfinished_bytes", "finished_bytes", "waiting", "rolling_back", "parked", "paused_by_pattern", "version", "pause_id")
     NAME_FIELD_NUMBER: _ClassVar[int]
     PAUSED_FIELD_NUMBER: _ClassVar[int]
     MAX_CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -66,6 +66,7 @@ class Queue(_message.Message):
     PARKED_FIELD_NUMBER: _ClassVar[int]
     PAUSED_BY_PATTERN_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
     name: str
     paused: bool
     max_concurrency: int
@@ -100,7 +101,8 @@ class Queue(_message.Message):
     parked: int
     paused_by_pattern: str
     version: str
-    def __init__(self, name: _Optional[str] = ..., paused: _Optional[bool] = ..., max_concurrency: _Optional[int] = ..., rate_limit: _Optional[int] = ..., rate_window_ms: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., cancelled: _Optional[int] = ..., enqueued: _Optional[int] = ..., failed: _Optional[int] = ..., oldest_pending_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., max_depth: _Optional[int] = ..., in_per_second: _Optional[float] = ..., out_per_second: _Optional[float] = ..., workers: _Optional[int] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., trend: _Optional[_Iterable[int]] = ..., max_group_depth: _Optional[int] = ..., ageing_ms: _Optional[int] = ..., retention: _Optional[_Union[Retention, _Mapping]] = ..., text_index: _Optional[bool] = ..., unfinished_bytes: _Optional[int] = ..., finished_bytes: _Optional[int] = ..., waiting: _Optional[int] = ..., rolling_back: _Optional[int] = ..., parked: _Optional[int] = ..., paused_by_pattern: _Optional[str] = ..., version: _Optional[str] = ...) -> None: ...
+    pause_id: str
+    def __init__(self, name: _Optional[str] = ..., paused: _Optional[bool] = ..., max_concurrency: _Optional[int] = ..., rate_limit: _Optional[int] = ..., rate_window_ms: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., cancelled: _Optional[int] = ..., enqueued: _Optional[int] = ..., failed: _Optional[int] = ..., oldest_pending_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., max_depth: _Optional[int] = ..., in_per_second: _Optional[float] = ..., out_per_second: _Optional[float] = ..., workers: _Optional[int] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., trend: _Optional[_Iterable[int]] = ..., max_group_depth: _Optional[int] = ..., ageing_ms: _Optional[int] = ..., retention: _Optional[_Union[Retention, _Mapping]] = ..., text_index: _Optional[bool] = ..., unfinished_bytes: _Optional[int] = ..., finished_bytes: _Optional[int] = ..., waiting: _Optional[int] = ..., rolling_back: _Optional[int] = ..., parked: _Optional[int] = ..., paused_by_pattern: _Optional[str] = ..., version: _Optional[str] = ..., pause_id: _Optional[str] = ...) -> None: ...
 
 class AwaitedStep(_message.Message):
     __slots__ = ("name", "waiting_for")
@@ -209,20 +211,24 @@ class PauseQueueRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ...) -> None: ...
 
 class PauseQueueResponse(_message.Message):
-    __slots__ = ("status",)
+    __slots__ = ("status", "pause_id")
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    pause_id: str
+    def __init__(self, status: _Optional[str] = ..., pause_id: _Optional[str] = ...) -> None: ...
 
 class ResumeQueueRequest(_message.Message):
-    __slots__ = ("name", "request_id", "validate_only")
+    __slots__ = ("name", "request_id", "validate_only", "pause_id")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
     name: str
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    pause_id: str
+    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pause_id: _Optional[str] = ...) -> None: ...
 
 class ResumeQueueResponse(_message.Message):
     __slots__ = ("status",)
@@ -433,20 +439,24 @@ class PauseQueuesRequest(_message.Message):
     def __init__(self, pattern: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ...) -> None: ...
 
 class PauseQueuesResponse(_message.Message):
-    __slots__ = ("matched",)
+    __slots__ = ("matched", "pause_id")
     MATCHED_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
     matched: int
-    def __init__(self, matched: _Optional[int] = ...) -> None: ...
+    pause_id: str
+    def __init__(self, matched: _Optional[int] = ..., pause_id: _Optional[str] = ...) -> None: ...
 
 class ResumeQueuesRequest(_message.Message):
-    __slots__ = ("pattern", "request_id", "validate_only")
+    __slots__ = ("pattern", "request_id", "validate_only", "pause_id")
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
     pattern: str
     request_id: str
     validate_only: bool
-    def __init__(self, pattern: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    pause_id: str
+    def __init__(self, pattern: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pause_id: _Optional[str] = ...) -> None: ...
 
 class ResumeQueuesResponse(_message.Message):
     __slots__ = ("matched", "still_paused")

@@ -22,6 +22,7 @@ export const methods = {
   ]},
   resumeQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"pause_id","kind":"text","help":["Resumes only if the queue still has the pause_id that you saw."]},
   ]},
   drainQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/drain","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
@@ -30,7 +31,7 @@ export const methods = {
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
     {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and their unfinished children in any queue."]},
     {"name":"keep_delayed","kind":"bool","help":["Keeps the jobs that are delayed until a later time, so that only the backlog is deleted."]},
-    {"name":"token","kind":"text","help":["The token from a dry run.","Jobs that were enqueued after the dry run are kept."]},
+    {"name":"token","kind":"text","help":["The token from a dry run.","Jobs that have been enqueued, have become pending or have run since then are kept."]},
   ]},
   destroyQueue: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
@@ -65,13 +66,14 @@ export const methods = {
   ]},
   resumeQueues: {"routes":[{"verb":"POST","path":"/api/v1/queues/-/patterns/{pattern}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
+    {"name":"pause_id","kind":"text","help":["Resumes only if the pattern's queues still have the pause_id that you saw."]},
   ]},
   clearQueues: {"routes":[{"verb":"POST","path":"/api/v1/queues/-/patterns/{pattern}/clear","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
     {"name":"confirm","kind":"text","required":true,"help":["The same text as {pattern}.","It confirms that you mean to delete from every matching queue."]},
     {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and their unfinished children in any queue."]},
     {"name":"keep_delayed","kind":"bool","help":["Keeps the jobs that are delayed until a later time, so that only the backlog is deleted."]},
-    {"name":"token","kind":"text","help":["The token from a dry run.","Jobs that were enqueued after the dry run are kept."]},
+    {"name":"token","kind":"text","help":["The token from a dry run.","Jobs that have been enqueued, have become pending or have run since then are kept."]},
   ]},
   destroyQueues: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/-/patterns/{pattern}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
@@ -112,6 +114,7 @@ export const methods = {
   ]},
   resumeWorker: {"routes":[{"verb":"POST","path":"/api/v1/workers/{id}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"id","kind":"text","required":true,"help":["The ID of the worker.","The request applies to every worker with this ID in your namespace, on any host."]},
+    {"name":"pause_id","kind":"text","help":["Resumes only if the worker still has the pause_id that you saw."]},
   ]},
   purgeJobs: {"routes":[{"verb":"POST","path":"/api/v1/admin/purge","hasBody":true}],"hasDryRun":true,"fields":[
     {"name":"older_than","kind":"text","help":["Deletes the completed, dead and cancelled jobs that finished more than this long ago, for example 24h.","Use 0s to delete all finished jobs.","This age overrides each queue's own retention.","By default, only jobs whose retention has expired are deleted."]},
@@ -625,6 +628,7 @@ export const methods = {
   resumeLimitKey: {"routes":[{"verb":"POST","path":"/api/v1/limits/{name}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},
     {"name":"key","kind":"text","help":["The key to resume."]},
+    {"name":"pause_id","kind":"text","help":["Resumes only if the key still has the pause_id that you saw."]},
   ]},
   listLimitKeys: {"routes":[{"verb":"GET","path":"/api/v1/limits/{name}/keys","hasBody":false}],"isRead":true,"rowsField":"keys","fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},
@@ -728,6 +732,7 @@ export const methods = {
   ]},
   resumeSchedule: {"routes":[{"verb":"POST","path":"/api/v1/schedules/{name}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the schedule."]},
+    {"name":"pause_id","kind":"text","help":["Resumes only if the schedule still has the pause_id that you saw."]},
   ]},
   runSchedule: {"routes":[{"verb":"POST","path":"/api/v1/schedules/{name}/run","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the schedule."]},

@@ -27,6 +27,7 @@ export const PauseQueueRequestRules = /*@__PURE__*/ (() => ({
 export const ResumeQueueRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
+  pauseId: { ...noRules, maxLength: 64, names: 1 },
 }))();
 
 export const DrainQueueRequestRules = /*@__PURE__*/ (() => ({
@@ -37,13 +38,13 @@ export const DrainQueueRequestRules = /*@__PURE__*/ (() => ({
 export const ClearQueueRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
-  token: { ...noRules, pattern: "[0-9]{1,15}-[0-9]{1,15}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
+  token: { ...noRules, pattern: "[0-9]{1,15}(-[0-9]{1,15}){3}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
 }))();
 
 export const DestroyQueueRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
-  token: { ...noRules, pattern: "[0-9]{1,15}-[0-9]{1,15}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
+  token: { ...noRules, pattern: "[0-9]{1,15}(-[0-9]{1,15}){3}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
 }))();
 
 export const SetConcurrencyRequestRules = /*@__PURE__*/ (() => ({
@@ -87,13 +88,14 @@ export const PauseQueuesRequestRules = /*@__PURE__*/ (() => ({
 export const ResumeQueuesRequestRules = /*@__PURE__*/ (() => ({
   pattern: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*", names: 2 },
   requestId: { ...noRules, maxLength: 128 },
+  pauseId: { ...noRules, maxLength: 64, names: 1 },
 }))();
 
 export const ClearQueuesRequestRules = /*@__PURE__*/ (() => ({
   pattern: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*", names: 2 },
   confirm: { ...noRules, required: true, maxLength: 255 },
   requestId: { ...noRules, maxLength: 128 },
-  token: { ...noRules, pattern: "[0-9]{1,15}-[0-9]{1,15}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
+  token: { ...noRules, pattern: "[0-9]{1,15}(-[0-9]{1,15}){3}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
 }))();
 
 export const DestroyQueuesRequestRules = /*@__PURE__*/ (() => ({
@@ -139,6 +141,7 @@ export const StopWorkerRequestRules = /*@__PURE__*/ (() => ({
 export const ResumeWorkerRequestRules = /*@__PURE__*/ (() => ({
   id: { ...noRules, required: true, maxLength: 255, names: 1 },
   requestId: { ...noRules, maxLength: 128 },
+  pauseId: { ...noRules, maxLength: 64, names: 1 },
 }))();
 
 export const PurgeJobsRequestRules = /*@__PURE__*/ (() => ({
@@ -615,6 +618,7 @@ export const ResumeLimitKeyRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 64, pattern: "[A-Za-z0-9][A-Za-z0-9._-]*", names: 4 },
   key: { ...noRules, maxLength: 255 },
   requestId: { ...noRules, maxLength: 128 },
+  pauseId: { ...noRules, maxLength: 64, names: 1 },
 }))();
 
 export const ListLimitKeysRequestRules = /*@__PURE__*/ (() => ({
@@ -725,6 +729,7 @@ export const PauseScheduleRequestRules = /*@__PURE__*/ (() => ({
 export const ResumeScheduleRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
+  pauseId: { ...noRules, maxLength: 64, names: 1 },
 }))();
 
 export const RunScheduleRequestRules = /*@__PURE__*/ (() => ({

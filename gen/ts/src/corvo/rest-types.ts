@@ -224,6 +224,7 @@ export interface Queue {
   parked: number;
   paused_by_pattern?: string;
   version?: string;
+  pause_id?: string;
 }
 
 export interface ListWaitingStepsResponse {
@@ -398,6 +399,7 @@ export interface Worker {
   job_ids?: string[];
   patterns?: string[];
   offline?: boolean;
+  pause_id?: string;
 }
 
 export interface QuietWorkerResponse {
@@ -1003,6 +1005,7 @@ export interface LimitKey {
   holders?: LimitHolder[];
   own?: LimitOverride;
   version?: string;
+  pause_id?: string;
 }
 
 export interface ListLimitKeysResponse {
@@ -1147,6 +1150,7 @@ export interface Schedule {
   last_run_at?: string;
   recent_outcomes?: string[];
   version?: string;
+  pause_id?: string;
 }
 
 export interface DeleteScheduleResponse {
@@ -1962,6 +1966,7 @@ export interface Remedy {
   key?: string;
   value?: number;
   namespace?: string;
+  pause_id?: string;
 }
 
 export interface ArchiveStatus {

@@ -55,7 +55,8 @@ export const resumingPatterns = byPattern(
   "undo an earlier corvo queue pause that used this pattern",
   "",
   async (session, pattern, flags) => {
-    const response = await session.client.call("resumeQueues", { pattern, request_id: flags.requestId });
+    const request = { pattern, pause_id: flagValue(flags, "pauseId"), request_id: flags.requestId };
+    const response = await session.client.call("resumeQueues", request);
     const { matched = 0, still_paused = 0 } = response.body;
     const rest = still_paused
       ? `. ${plural(still_paused, "queue stays", "queues stay")} paused by name or by another pattern.`

@@ -66,8 +66,8 @@ async function sendUntilAnswered(transport: Transport, call: Call, requestId: st
 const isTurnedAway = (cause: unknown): boolean =>
   [Code.Unavailable, Code.ResourceExhausted].includes(ConnectError.from(cause).code);
 
-/** The conditions that a cluster rejects until its rolling upgrade from Corvo 0.5 has ended. */
-const newConditions = ["seen", "maxSignals"];
+/** The conditions that a cluster can reject until its rolling upgrade from Corvo 0.5 has ended. */
+const newConditions = ["seen", "maxSignals", "expectedVersion"];
 
 async function sendOnce(transport: Transport, call: Call, input: MessageInitShape<DescMessage>): Promise<unknown> {
   try {

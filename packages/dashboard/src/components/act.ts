@@ -17,6 +17,8 @@ export interface Acted<Response> {
   done: string | ((response: Response) => string);
   /** Adds an Undo button to the toast. */
   undo?: () => void;
+  /** Adds an Undo button if the request has begun a pause. It gets that pause's ID, so that it ends no other pause. */
+  undoPause?: (pauseId: string) => void;
   /** Reports whether the request has done only a part of its work, which the toast then shows as a failure. */
   isPartial?: (response: Response) => boolean;
   link?: (response: Response) => ToastOptions["link"];
@@ -49,7 +51,7 @@ export function useAct() {
   const refresh = useRefresh();
   return useCallback(
     async <Response>(call: Call<Response>, acted: Acted<Response>): Promise<boolean> => {
-      const { done, undo, isPartial, link } = acted;
+      const { done, undoPause, isPartial, link } = acted;
       let response: Response;
       try {
         if (isInFlight(call)) return false;
@@ -61,6 +63,8 @@ export function useAct() {
         refresh();
       }
       const text = typeof done === "string" ? done : done(response);
+      const { pauseId } = response as { pauseId?: string };
+      const undo = undoPause && pauseId ? () => undoPause(pauseId) : acted.undo;
       toast({ text, undo, failed: isPartial?.(response), link: link?.(response) });
       return true;
     },

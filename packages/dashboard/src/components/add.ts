@@ -12,16 +12,12 @@ import { withVersion } from "./edit.js";
 export function useAdd(name: string) {
   const act = useAct();
   const [taken, setTaken] = useState<string>();
-  const add = async <Response>(call: Call<Response>, acted: Acted<Response>): Promise<boolean> => {
-    let isLeaderOlder = false;
-    const handles = (cause: unknown): boolean => {
-      const { reason, field } = describeError(cause);
-      if (reason === "ALREADY_EXISTS") setTaken(name);
-      // During an upgrade, the leader may not know the field yet. It then names the field as it was sent.
-      isLeaderOlder = reason === "INVALID_VALUE" && field === "expectedVersion";
-      return reason === "ALREADY_EXISTS" || isLeaderOlder;
-    };
-    return (await act(withVersion(call, "none"), { ...acted, handles })) || (isLeaderOlder && (await act(call, acted)));
+  const handles = (cause: unknown): boolean => {
+    const exists = describeError(cause).reason === "ALREADY_EXISTS";
+    if (exists) setTaken(name);
+    return exists;
   };
+  const add = <Response>(call: Call<Response>, acted: Acted<Response>): Promise<boolean> =>
+    act(withVersion(call, "none"), { ...acted, handles });
   return { add, isTaken: taken === name };
 }

@@ -67,6 +67,7 @@ export interface Remedy {
   key?: string;
   value?: number;
   namespace?: string;
+  pauseId?: string;
 }
 
 /**

@@ -1,6 +1,6 @@
 // Clears a queue. Its lists are unlinked as a whole, and `sweepGarbage` frees the rows later. The jobs that it
 // keeps are taken out of the lists first and put back afterwards, so the cost depends on them and not on the backlog.
-// Only a request with a token walks through the backlog, to find the jobs that are newer than the token.
+// Only a request with a token walks through the backlog, to find the jobs that have arrived since the count.
 
 import type { Refusal } from "@corvo/protocol";
 import { always } from "../core/hooks.js";
@@ -11,7 +11,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { List, listOf, parkedList, priorities, type Queue, schedulerList } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import type { Tenant } from "../core/tenant.js";
-import { moreThanCounted, readToken, tokenOf } from "./counted-jobs.js";
+import { hasArrivedSince, moreThanCounted, readToken, tokenOf } from "./counted-jobs.js";
 import { workflowJobsIn } from "./workflow-jobs.js";
 
 const clearedLists = [
@@ -38,13 +38,13 @@ export function clear(
   options: ClearOptions,
 ): { kept: number; deleted?: number } | Refusal {
   const byQueue = keptJobs(s, queues, options);
-  const { wouldDelete } = countJobs(queues, byQueue);
+  const { wouldDelete, delayed } = countJobs(queues, byQueue);
   const counted = readToken(options.token);
   if (counted !== undefined) {
     // A workflow cannot be kept while those around it are deleted, because it may be the child of one of them.
     const workflows = options.includeWorkflows ? workflowJobsIn(s, queues) : [];
-    const hasNewWorkflow = workflows.some((row) => s.jobs.seq(row) > counted.lastSeq);
-    if (hasNewWorkflow || wouldDelete > counted.jobs) return moreThanCounted(counted);
+    const hasNewWorkflow = workflows.some((row) => hasArrivedSince(s, row, counted));
+    if (hasNewWorkflow || wouldDelete > counted.jobs || delayed > counted.delayed) return moreThanCounted(counted);
   }
   let kept = 0;
   for (const queue of queues) kept += clearQueue(s, queue, byQueue.get(queue.number)!, options.includeWorkflows);
@@ -59,19 +59,20 @@ export function previewClear(s: State, tenant: Tenant, request: ClearRequest) {
     "pattern" in request
       ? queuesMatching(s, tenant, request.pattern)
       : [findQueueNamed(s, tenant, request.name)].filter((queue) => queue !== undefined);
-  const counts = countJobs(queues, keptJobs(s, queues, request));
-  return { ...counts, token: request.token || tokenOf(s, counts.wouldDelete) };
+  const { delayed, ...counts } = countJobs(queues, keptJobs(s, queues, request));
+  return { ...counts, token: request.token || tokenOf(s, counts.wouldDelete, delayed) };
 }
 
 type JobsByList = (number[] | undefined)[];
 
 function countJobs(queues: readonly Queue[], byQueue: ReadonlyMap<number, JobsByList>) {
-  const counts = { kept: 0, wouldDelete: 0 };
+  const counts = { kept: 0, wouldDelete: 0, delayed: 0 };
   for (const queue of queues)
     for (const list of clearedLists) {
       const kept = byQueue.get(queue.number)![list]?.length ?? 0;
       counts.kept += kept;
       counts.wouldDelete += queue.count[list] - kept;
+      if (list === List.scheduled) counts.delayed += queue.count[list] - kept;
     }
   return counts;
 }
@@ -79,12 +80,12 @@ function countJobs(queues: readonly Queue[], byQueue: ReadonlyMap<number, JobsBy
 /** Returns the jobs to keep, by the number of their queue. */
 function keptJobs(s: State, queues: readonly Queue[], { includeWorkflows, keepDelayed, token }: ClearOptions) {
   const byQueue = new Map<number, JobsByList>(queues.map(({ number }) => [number, []]));
-  const lastSeq = readToken(token)?.lastSeq;
+  const counted = readToken(token);
   const rows = new Set(includeWorkflows ? [] : workflowJobsIn(s, queues));
-  if (lastSeq !== undefined)
+  if (counted !== undefined)
     for (const queue of queues)
       for (const list of clearedLists)
-        for (const row of rowsInList(s, queue, list)) if (s.jobs.seq(row) > lastSeq) rows.add(row);
+        for (const row of rowsInList(s, queue, list)) if (hasArrivedSince(s, row, counted)) rows.add(row);
   for (const row of rows) (byQueue.get(s.jobs.queue(row))![listOf(s.jobs, row, s.jobs.state(row))] ??= []).push(row);
   for (const queue of keepDelayed ? queues : [])
     byQueue.get(queue.number)![List.scheduled] = [...rowsInList(s, queue, List.scheduled)];

@@ -15,6 +15,7 @@ import { nextJobIn, type Queue, resumesAttempt } from "../core/tables/queues.js"
 import type { Worker } from "../core/tables/workers.js";
 import { nameFor, type Tenant } from "../core/tenant.js";
 import { explainHolds } from "./holds.js";
+import { pausableQueue, pauseIdOf, pauseIdOfQueue } from "./pauses.js";
 
 function findReasons(subject: ExplainSubject): Reason[] {
   const reasons: Reason[] = [];
@@ -263,7 +264,7 @@ function paused(subject: ExplainSubject, found: Reason[]): void {
       actor,
       atMs,
       detail: reason,
-      remedy: { action: RemedyAction.RESUME_QUEUES, name: pattern, namespace },
+      remedy: { action: RemedyAction.RESUME_QUEUES, name: pattern, namespace, pauseId: pauseIdOfQueue(s, queue) },
     });
   }
   if (!queue.paused) return;
@@ -277,7 +278,7 @@ function paused(subject: ExplainSubject, found: Reason[]): void {
     actor: event?.actor,
     atMs: event?.atMs,
     detail: event?.reason,
-    remedy: { action: RemedyAction.RESUME_QUEUE, name },
+    remedy: { action: RemedyAction.RESUME_QUEUE, name, pauseId: pauseIdOf(s, pausableQueue(queue)) },
   });
 }
 

@@ -18,6 +18,7 @@ import { heartbeat } from "./heartbeat.js";
 import { checkHolds } from "./holds.js";
 import { jobCommands } from "./job-commands.js";
 import { leaderCommands } from "./leader-commands.js";
+import { pauseIdTable } from "./pauses.js";
 import { previewDestroy, queueCommands } from "./queue-commands.js";
 import { release } from "./release.js";
 import { previewPurge, retentionCommands } from "./retention.js";
@@ -25,7 +26,7 @@ import { parkedFlag, suspendedFlag } from "./suspension.js";
 import { inStartedWorkflow, partOfUndo, restoreMarkedRows } from "./workflow-jobs.js";
 
 export const lifecycle = defineFeature({
-  tables: [namespaceNumbers],
+  tables: [namespaceNumbers, pauseIdTable],
   jobFlags: [hasRecordsFlag, suspendedFlag, parkedFlag, inStartedWorkflow, partOfUndo, cancellingFlag],
   holds: lifecycleHolds,
   hooks: { check: checkHolds, restored: restoreMarkedRows },

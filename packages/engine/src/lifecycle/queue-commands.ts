@@ -21,6 +21,7 @@ import { moreThanCounted, readToken, tokenOf } from "./counted-jobs.js";
 import { clearActiveSuspects } from "./crash-isolation.js";
 import { addTombstone, announceEnd, freeJob } from "./finish.js";
 import { interruptWorker } from "./leases.js";
+import { notePause, noteResume, pausableQueue, pauseIdOf } from "./pauses.js";
 import { queueRecord } from "./read-queues.js";
 import { neededRecords } from "./retention.js";
 import { workflowJobsIn } from "./workflow-jobs.js";
@@ -28,15 +29,23 @@ import { workflowJobsIn } from "./workflow-jobs.js";
 const { method } = QueueService;
 
 export const queueCommands = [
-  command(
-    method.pauseQueue,
-    (s, { name, note }) => pause(s, name, note, EventType.queuePaused) ?? { status: "paused" },
-  ),
-  command(method.drainQueue, (s, { name }) => pause(s, name, "", EventType.queueDrained) ?? { status: "draining" }),
-  command(
-    method.resumeQueue,
-    (s, { name }) => resumeRefusal(s, name) ?? changeIfExists(s, name, resume) ?? { status: "resumed" },
-  ),
+  command(method.pauseQueue, (s, { name, note }) => {
+    const queue = getOrCreateQueue(s, name);
+    if (isRefusal(queue)) return queue;
+    const wasPaused = queue.paused;
+    pauseQueue(s, queue, note);
+    return { status: "paused", pauseId: wasPaused ? undefined : pauseIdOf(s, pausableQueue(queue)) };
+  }),
+  command(method.drainQueue, (s, { name }) => {
+    const queue = getOrCreateQueue(s, name);
+    if (isRefusal(queue)) return queue;
+    pauseQueue(s, queue, "", EventType.queueDrained);
+    return { status: "draining" };
+  }),
+  command(method.resumeQueue, (s, { name, pauseId }) => {
+    const refusal = resumeRefusal(s, name) ?? changeIfExists(s, name, (_, queue) => resume(s, queue, pauseId));
+    return refusal ?? { status: "resumed" };
+  }),
   command(method.clearQueue, (s, request) => {
     const queue = existingQueue(s, request.name);
     const counts = isRefusal(queue) ? queue : clear(s, queue ? [queue] : [], request);
@@ -58,13 +67,6 @@ function changeIfExists(
   return queue && change(s, queue);
 }
 
-function pause(s: State, name: string, note: string, event: number): Refusal | undefined {
-  const queue = getOrCreateQueue(s, name);
-  if (isRefusal(queue)) return queue;
-  pauseQueue(s, queue, note, event);
-  return undefined;
-}
-
 /**
  * Stops leases from a queue. Running jobs continue, and new jobs can still be added.
  *
@@ -73,6 +75,7 @@ function pause(s: State, name: string, note: string, event: number): Refusal | u
 export function pauseQueue(s: State, queue: Queue, note: string, event: number = EventType.queuePaused): void {
   s.touchQueue(queue);
   queue.paused = true;
+  notePause(s, pausableQueue(queue));
   s.hash.mix(Hashed.paused, queue.serial, 1);
   s.emitQueueEvent(event, queue);
   queue.pauseSeq = s.events.lastSeq;
@@ -86,11 +89,14 @@ function resumeRefusal(s: State, name: string): Refusal | undefined {
   return refuse("WRONG_STATE", message, { field: "name" });
 }
 
-function resume(s: State, queue: Queue): undefined {
+function resume(s: State, queue: Queue, pauseId: string): Refusal | undefined {
+  const refusal = noteResume(s, pausableQueue(queue), pauseId);
+  if (refusal !== undefined) return refusal;
   queue.paused = false;
   s.hash.mix(Hashed.paused, queue.serial, 0);
   if (queue.pending > 0) s.wake(queue);
   s.emitQueueEvent(EventType.queueResumed, queue);
+  return undefined;
 }
 
 /** Counts the jobs that the deletion of a queue would delete. */

@@ -12,6 +12,7 @@ import type { StepGroup } from "../core/tables/waiting-steps.js";
 import type { Worker } from "../core/tables/workers.js";
 import { nameFor, serverTenant, type Tenant, writtenNameFor } from "../core/tenant.js";
 import { explainQueue } from "./explain.js";
+import { pauseIdOfQueue } from "./pauses.js";
 import { type QueueRetention, retentionOf } from "./retention.js";
 
 /** A queue with its settings and counters. */
@@ -21,6 +22,7 @@ export interface QueueRecord extends QueueSettings {
   pausedByPattern?: string;
   /** Whether a queue that a pattern has paused is paused by its name too. */
   pausedByName?: boolean;
+  pauseId?: string;
   textIndex: boolean;
   createdMs: number;
   pending: number;
@@ -67,6 +69,7 @@ export function queueRecord(s: State, tenant: Tenant, q: Queue): QueueRecord {
     name: nameFor(tenant, q),
     paused: q.isPaused,
     ...(q.pausedBy && { pausedByPattern: q.pausedBy.pattern, pausedByName: q.paused }),
+    ...(q.isPaused && { pauseId: pauseIdOfQueue(s, q) }),
     textIndex: q.hasTextIndex,
     ...settings,
     createdMs: q.createdMs,

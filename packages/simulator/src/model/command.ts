@@ -42,7 +42,7 @@ type Methods = {
 };
 type RequestOf<V extends keyof Methods> = Omit<
   PlainMessage<Methods[V]["input"]>,
-  "requestId" | "validateOnly" | "expectedVersion"
+  "requestId" | "validateOnly" | "expectedVersion" | "pauseId"
 >;
 export type ResponseOf<V> = V extends keyof Methods ? PlainMessage<Methods[V]["output"]> : never;
 

@@ -238,7 +238,10 @@ function clearQueue(state: State, command: CommandOf<"clearQueue">): Outcome {
   return clear(state, [command.name], command, "cleared");
 }
 
-/** A token has the sequence number of the newest job, and the number of jobs that a dry run has counted. */
+/**
+ * A token has the sequence number of the newest job, a time, and the numbers of all jobs and of the scheduled jobs that
+ * a dry run has counted. The model knows only tokens whose time is in the future.
+ */
 function clear(
   state: State,
   names: readonly string[],
@@ -246,10 +249,12 @@ function clear(
   status: string,
   more = {},
 ): Outcome {
-  const [lastSeq, counted] = token ? token.split("-").map(Number) : [Infinity, Infinity];
+  const [lastSeq, , counted, delayed] = token ? token.split("-").map(Number) : Array(4).fill(Infinity);
   const waiting = names.flatMap((name) => state.jobsOf(name, "pending", "scheduled"));
   const deleted = waiting.filter((job) => job.seq <= lastSeq && !(keepDelayed && job.state === "scheduled"));
-  if (deleted.length > counted) return { kind: "refused", code: "failed_precondition", reason: "SCOPE_CHANGED" };
+  const scheduled = deleted.filter((job) => job.state === "scheduled");
+  if (deleted.length > counted || scheduled.length > delayed)
+    return { kind: "refused", code: "failed_precondition", reason: "SCOPE_CHANGED" };
   for (const job of deleted) state.remove(job, true);
   return { kind: "done", status, fields: { ...more, kept: waiting.length - deleted.length, deleted: deleted.length } };
 }

@@ -197,7 +197,7 @@ export interface BulkTaskRecord {
 export type LimitRecord = NonNullable<ResponseOf<"putLimit">["limit"]>;
 
 export interface LimitKeyRecord
-  extends Omit<NonNullable<ResponseOf<"setLimitKey">["key"]>, "overridden" | "opensAtMs" | "holders"> {
+  extends Omit<NonNullable<ResponseOf<"setLimitKey">["key"]>, "overridden" | "opensAtMs" | "holders" | "pauseId"> {
   /** The sorted IDs of the running jobs. From ten jobs on, the list is empty, because the server may return any ten. */
   holders: string[];
 }

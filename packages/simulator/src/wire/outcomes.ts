@@ -28,6 +28,7 @@ export function decodeOutcome(verb: Verb, bytes: Uint8Array): Outcome {
     holdReason: _alsoInJob,
     newJobId: _asNew,
     token: _ofDryRun,
+    pauseId: _forUndo,
     ...fields
   } = response;
   return { kind: "done", status: status as string, ...(Object.keys(fields).length > 0 && { fields }) };
@@ -126,7 +127,7 @@ function limitKey({ key }: ResponseOf<"setLimitKey">): Outcome {
 }
 
 export function keyRecordOf(given: NonNullable<ResponseOf<"setLimitKey">["key"]>): LimitKeyRecord {
-  const { overridden, opensAtMs: _opensAtMs, holders, ...key } = given;
+  const { overridden, opensAtMs: _opensAtMs, pauseId: _pauseId, holders, ...key } = given;
   if (overridden !== (key.own !== undefined)) throw new Error(`"overridden" is wrong in ${JSON.stringify(given)}`);
   return { ...key, holders: holders.length < 10 ? holders.map(({ jobId }) => jobId).sort() : [] };
 }

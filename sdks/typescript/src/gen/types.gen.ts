@@ -2083,7 +2083,10 @@ export interface BillingRow {
 export interface BulkPreview {
   /** The number of jobs that match the filter. */
   count: number;
-  /** How many of the matching jobs are in a state that allows the action. */
+  /**
+   * How many of the matching jobs are in a state that allows the action. For a retry, this leaves out those
+   * among the first 10,000 that cannot continue, such as a job that has been retried as a new one.
+   */
   eligible: number;
   /** A token that you can pass to `Bulk` to apply the action to exactly these jobs. */
   token: string;
@@ -2091,7 +2094,7 @@ export interface BulkPreview {
   expiresAt: Date | undefined;
   /** The number of matching jobs for each queue, state and reason for waiting, largest group first. */
   groups: BulkGroup[];
-  /** The IDs of the first few matching jobs. */
+  /** The IDs of a few matching jobs, eligible ones first. */
   sample: string[];
   /**
    * The jobs that were left out although they may match, because their payloads are damaged on disk. At most 100

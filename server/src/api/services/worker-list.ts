@@ -20,6 +20,7 @@ export interface WorkerRow extends WorkerRecord {
   registered: ReportedWorker | undefined;
   /** The command that an operator has given the worker, such as "stop", or an empty string if there is none. */
   order: string;
+  pauseId?: string;
   patterns: readonly string[];
   offline: boolean;
 }
@@ -57,7 +58,8 @@ export async function workerRows(
     }
     if (queues.length + patterns.length === 0) return;
     const order = deps.replica.engine.workerOrder(row.namespace, row.id);
-    rows.push({ ...row, queues, patterns, order, offline: row.lastHeartbeatMs < onlineSinceMs });
+    const pauseId = order === "" ? undefined : deps.replica.engine.workerPauseId(row.namespace, row.id);
+    rows.push({ ...row, queues, patterns, order, pauseId, offline: row.lastHeartbeatMs < onlineSinceMs });
   };
   for (const w of readsOf(deps, call).eachWorker(withJobs)) {
     const key = workerKey(w.namespace === defaultNamespace ? "" : w.namespace, w.id, w.hostname);
@@ -108,6 +110,7 @@ export function workerMessage({ registered, ...w }: WorkerRow): MessageInitShape
     sdkVersion: registered?.facts.sdkVersion,
     slots: registered?.facts.slots,
     order: w.order,
+    pauseId: w.pauseId,
     capabilities: registered?.facts.capabilities,
     version: registered?.facts.version,
     jobIds: [...w.jobIds],

@@ -317,7 +317,8 @@ export type PreviewBulkResponse = Message<"corvo.v1.PreviewBulkResponse"> & {
   count: bigint;
 
   /**
-   * How many of the matching jobs are in a state that allows the action.
+   * How many of the matching jobs are in a state that allows the action. For a retry, this leaves out those among the
+   * first 10,000 that cannot continue, such as a job that has been retried as a new one.
    *
    * @generated from field: int64 eligible = 2;
    */
@@ -345,7 +346,7 @@ export type PreviewBulkResponse = Message<"corvo.v1.PreviewBulkResponse"> & {
   groups: BulkGroup[];
 
   /**
-   * The IDs of the first few matching jobs.
+   * The IDs of a few matching jobs, eligible ones first.
    *
    * @generated from field: repeated string sample = 6;
    */

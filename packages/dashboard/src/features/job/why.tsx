@@ -147,11 +147,12 @@ const isPlace = (code: Code | undefined): boolean => code === Code.IN_LINE || co
 function Remedy({ reason, queue }: { reason: ExplainReason; queue: string }) {
   const act = useAct();
   const { code, name, key, remedy } = reason;
+  const pauseId = remedy?.pauseId ?? "";
   if (remedy?.action === RemedyAction.RESUME_LIMIT)
     return (
       <ActionButton
-        call={resumeKey(name, key)}
-        onClick={() => void act(resumeKey(name, key), { done: `Resumed ${keyName(key)}` })}
+        call={resumeKey(name, key, pauseId)}
+        onClick={() => void act(resumeKey(name, key, pauseId), { done: `Resumed ${keyName(key)}` })}
       >
         Resume key
       </ActionButton>
@@ -164,7 +165,10 @@ function Remedy({ reason, queue }: { reason: ExplainReason; queue: string }) {
     );
   if (code === Code.QUEUE_PAUSED)
     return (
-      <ActionButton call={resume(queue)} onClick={() => void act(resume(queue), { done: `Resumed ${queue}` })}>
+      <ActionButton
+        call={resume(queue, pauseId)}
+        onClick={() => void act(resume(queue, pauseId), { done: `Resumed ${queue}` })}
+      >
         Resume queue
       </ActionButton>
     );

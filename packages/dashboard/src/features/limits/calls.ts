@@ -57,5 +57,5 @@ export const pauseKey = (name: string, key: string, minutes: number) =>
     corvo("limit", "pause", name, ...keyFlag(key), ...flag("for", minutes > 0 && `${minutes}m`)),
   );
 
-export const resumeKey = (name: string, key: string) =>
-  call(method.resumeLimitKey, { name, key }, corvo("limit", "resume", name, ...keyFlag(key)));
+export const resumeKey = (name: string, key: string, pauseId: string) =>
+  call(method.resumeLimitKey, { name, key, pauseId }, corvo("limit", "resume", name, ...keyFlag(key)));

@@ -134,7 +134,7 @@ function Keys({ limit, only }: { limit: Limit; only: string }) {
     jobsWhere(`limit:${name} limit_key:${inQuotes(key)} state:${state}`);
 
   const menuOf = (edited: LimitKey): MenuItem[] => {
-    const resume = calls.resumeKey(name, edited.key);
+    const resume = calls.resumeKey(name, edited.key, edited.pauseId);
     const resumeItem: MenuItem = {
       label: "Resume",
       icon: "resume",

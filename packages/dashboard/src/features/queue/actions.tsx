@@ -18,10 +18,10 @@ export function useQueueActions(onDestroyed?: () => void) {
   const [dialog, setDialog] = useState<ReactNode>(null);
   const close = (): void => setDialog(null);
 
-  const resume = (name: string): void =>
-    void act(calls.resume(name), { done: `Resumed ${name}`, undo: () => pause(name) });
+  const resume = (name: string, pauseId: string): void =>
+    void act(calls.resume(name, pauseId), { done: `Resumed ${name}`, undo: () => pause(name) });
   const pause = (name: string): void =>
-    void act(calls.pause(name), { done: `Paused ${name}`, undo: () => resume(name) });
+    void act(calls.pause(name), { done: `Paused ${name}`, undoPause: (pauseId) => resume(name, pauseId) });
   const pauseWithNote = (name: string): void =>
     setDialog(
       <NoteDialog
@@ -33,12 +33,12 @@ export function useQueueActions(onDestroyed?: () => void) {
       />,
     );
 
-  const resumePattern = (pattern: string) => ({
+  const resumePattern = (pattern: string, pauseId: string) => ({
     label: `Resume ${pattern}`,
     icon: "resume" as const,
-    call: calls.resumePattern(pattern),
+    call: calls.resumePattern(pattern, pauseId),
     act: (): void =>
-      void act(calls.resumePattern(pattern), { done: `Resumed ${pattern}`, undo: pausePattern(pattern).act }),
+      void act(calls.resumePattern(pattern, pauseId), { done: `Resumed ${pattern}`, undo: pausePattern(pattern).act }),
   });
   const pausePattern = (pattern: string) => ({
     label: `Pause ${pattern}`,
@@ -46,16 +46,27 @@ export function useQueueActions(onDestroyed?: () => void) {
     call: calls.pausePattern(pattern),
     hint: "including new queues",
     act: (): void =>
-      void act(calls.pausePattern(pattern), { done: `Paused ${pattern}`, undo: resumePattern(pattern).act }),
+      void act(calls.pausePattern(pattern), {
+        done: `Paused ${pattern}`,
+        undoPause: (pauseId) => resumePattern(pattern, pauseId).act(),
+      }),
   });
   /** A queue that a pattern has paused can be resumed only together with the pattern's other queues. */
-  const resumeItem = ({ name, pausedByPattern }: Queue) =>
+  const resumeItem = ({ name, pausedByPattern, pauseId }: Queue) =>
     pausedByPattern && isInOwnNamespace(name)
-      ? resumePattern(pausedByPattern)
-      : { label: "Resume", icon: "resume" as const, call: calls.resume(name), act: () => resume(name) };
+      ? resumePattern(pausedByPattern, pauseId)
+      : {
+          label: "Resume",
+          icon: "resume" as const,
+          call: calls.resume(name, pauseId),
+          act: () => resume(name, pauseId),
+        };
   const groupMenu = (pattern: string, queues: readonly Queue[]): MenuItem[] => {
-    const paused = new Set(queues.flatMap(({ pausedByPattern }) => pausedByPattern || []));
-    return [...(paused.has(pattern) ? [] : [pausePattern(pattern)]), ...[...paused].map(resumePattern)];
+    const pauseIds = new Map(
+      queues.filter((one) => one.pausedByPattern).map((one) => [one.pausedByPattern, one.pauseId]),
+    );
+    const resumes = Array.from(pauseIds, ([paused, pauseId]) => resumePattern(paused, pauseId));
+    return [...(pauseIds.has(pattern) ? [] : [pausePattern(pattern)]), ...resumes];
   };
 
   const clear = (queue: Queue): void => setDialog(<ClearDialog queue={queue} onClose={close} />);

@@ -12,11 +12,13 @@ const { method } = QueueService;
 /** Returns the call that pauses a queue. */
 export const pause = (name: string, note = "") =>
   call(method.pauseQueue, { name, note }, corvo("queue", "pause", name, ...flag("note", note)));
-export const resume = (name: string) => call(method.resumeQueue, { name }, corvo("queue", "resume", name));
+/** `pauseId` names the pause that the user saw. The server leaves a newer one alone. */
+export const resume = (name: string, pauseId: string) =>
+  call(method.resumeQueue, { name, pauseId }, corvo("queue", "resume", name));
 export const pausePattern = (pattern: string) =>
   call(method.pauseQueues, { pattern }, corvo("queue", "pause", ...flag("pattern", pattern)));
-export const resumePattern = (pattern: string) =>
-  call(method.resumeQueues, { pattern }, corvo("queue", "resume", ...flag("pattern", pattern)));
+export const resumePattern = (pattern: string, pauseId: string) =>
+  call(method.resumeQueues, { pattern, pauseId }, corvo("queue", "resume", ...flag("pattern", pattern)));
 export const drain = (name: string) =>
   call(method.drainQueue, { name }, corvo("queue", "drain", name, ...flag("no-wait", true)));
 /** `token` comes from a dry run, and limits the call to the jobs that it has counted. */

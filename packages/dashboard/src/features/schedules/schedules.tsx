@@ -24,7 +24,8 @@ import { ScheduleDialog } from "./schedule-dialog.js";
 
 const { method } = ScheduleService;
 const pauseCall = (name: string) => call(method.pauseSchedule, { name }, corvo("schedule", "pause", name));
-const resumeCall = (name: string) => call(method.resumeSchedule, { name }, corvo("schedule", "resume", name));
+const resumeCall = (name: string, pauseId: string) =>
+  call(method.resumeSchedule, { name, pauseId }, corvo("schedule", "resume", name));
 const runCall = (name: string) => call(method.runSchedule, { name }, corvo("schedule", "run", name));
 const deleteCall = (name: string) => call(method.deleteSchedule, { name }, corvo("schedule", "delete", name));
 
@@ -195,10 +196,10 @@ interface ActionsProps {
   onDelete(): void;
 }
 
-function Actions({ schedule: { name, paused, set }, onEdit, onDelete }: ActionsProps) {
+function Actions({ schedule: { name, paused, pauseId, set }, onEdit, onDelete }: ActionsProps) {
   const act = useAct();
-  const pause = (): void => void act(pauseCall(name), { done: `Paused ${name}`, undo: resume });
-  const resume = (): void => void act(resumeCall(name), { done: `Resumed ${name}` });
+  const pause = (): void => void act(pauseCall(name), { done: `Paused ${name}`, undoPause: resume });
+  const resume = (seenId: string): void => void act(resumeCall(name, seenId), { done: `Resumed ${name}` });
   const items: MenuItem[] = [
     {
       label: "Run now",
@@ -208,7 +209,7 @@ function Actions({ schedule: { name, paused, set }, onEdit, onDelete }: ActionsP
       act: () => void act(runCall(name), { done: `Enqueued a job for ${name}` }),
     },
     paused
-      ? { label: "Resume", icon: "resume", call: resumeCall(name), act: resume }
+      ? { label: "Resume", icon: "resume", call: resumeCall(name, pauseId), act: () => resume(pauseId) }
       : { label: "Pause", icon: "pause", call: pauseCall(name), act: pause },
   ];
   // Only the application's code changes or deletes a schedule of a set.

@@ -18,7 +18,7 @@ import { at } from "../../router/location.js";
 const { quietWorker, stopWorker, resumeWorker, listWorkers } = ClusterService.method;
 const quiet = (id: string) => call(quietWorker, { id }, corvo("worker", "quiet", id));
 const stop = (id: string) => call(stopWorker, { id }, corvo("worker", "stop", id));
-const resumeCall = (id: string) => call(resumeWorker, { id }, corvo("worker", "resume", id));
+const resumeCall = (id: string, pauseId: string) => call(resumeWorker, { id, pauseId }, corvo("worker", "resume", id));
 
 export default function WorkersPage() {
   const all = usePolled("workers");
@@ -104,9 +104,9 @@ function Status({ worker }: { worker: Worker }) {
   return worker.active > 0n ? <StateMark state="active" word="has jobs" /> : <span className="faint">idle</span>;
 }
 
-function Actions({ worker: { id, order } }: { worker: Worker }) {
+function Actions({ worker: { id, order, pauseId } }: { worker: Worker }) {
   const act = useAct();
-  const resume = (): void => void act(resumeCall(id), { done: `Resumed ${id}` });
+  const resume = (seenId: string): void => void act(resumeCall(id, seenId), { done: `Resumed ${id}` });
   const items: MenuItem[] = [
     ...(order === ""
       ? [
@@ -115,10 +115,10 @@ function Actions({ worker: { id, order } }: { worker: Worker }) {
             hint: "take no new jobs",
             icon: "pause" as const,
             call: quiet(id),
-            act: () => void act(quiet(id), { done: `${id} will take no new jobs`, undo: resume }),
+            act: () => void act(quiet(id), { done: `${id} will take no new jobs`, undoPause: resume }),
           },
         ]
-      : [{ label: "Resume", icon: "resume" as const, call: resumeCall(id), act: resume }]),
+      : [{ label: "Resume", icon: "resume" as const, call: resumeCall(id, pauseId), act: () => resume(pauseId) }]),
     {
       label: "Stop",
       icon: "cancelled",

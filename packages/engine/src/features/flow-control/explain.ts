@@ -8,7 +8,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import { resumesAttempt, schedulerFlag, schedulerList } from "../../core/tables/queues.js";
 import { none } from "./columns.js";
 import { capacityOf } from "./keys.js";
-import { holdersOf, opensAtMs } from "./limits.js";
+import { holdersOf, opensAtMs, pauseIdOfKey } from "./limits.js";
 import { fits, schedulerOf } from "./scheduler.js";
 import { flowOf, unitsMax } from "./state.js";
 import { isOpenFor } from "./tables.js";
@@ -78,7 +78,8 @@ function describeClosedKey(
   if (keys.state.get(row) === LimitKeyState.PAUSED) {
     const until = untilMs === undefined ? "until someone resumes it" : `until ${formatTime(keys.timerMs.get(row))}`;
     const message = `Limit ${name} is paused${forKey} ${until}.`;
-    return { ...reason, message, detail: "paused", remedy: { action: RemedyAction.RESUME_LIMIT, ...target } };
+    const remedy = { action: RemedyAction.RESUME_LIMIT, ...target, pauseId: pauseIdOfKey(flow, row) };
+    return { ...reason, message, detail: "paused", remedy };
   }
   if (keys.state.get(row) === LimitKeyState.RATE_LIMITED && !isResumed)
     return {

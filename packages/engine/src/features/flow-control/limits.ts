@@ -19,6 +19,7 @@ import { encode, encodeUtf8, equalBytes, textOf } from "../../core/tables/bytes.
 import { noNamespace } from "../../core/tables/entities.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { nameFor, ownNameFor, type Tenant, tenantOf } from "../../core/tenant.js";
+import { notePause, noteResume, type Pausable, pauseIdOf } from "../../lifecycle/pauses.js";
 import { none } from "./columns.js";
 import {
   applyChanges,
@@ -82,11 +83,19 @@ export const limitCommands = [
   }),
   command(method.pauseLimitKey, (s, { name, key, durationMs }) => {
     const untilMs = durationMs > 0 ? s.logTimeMs + Number(durationMs) : Infinity;
-    return changeKey(s, findLimitToChange(s, name), key, true, (row) => extendPause(flowOf(s), row, untilMs, true));
+    const limit = findLimitToChange(s, name);
+    if (isRefusal(limit)) return limit;
+    return changeKey(s, limit, key, true, (row) => {
+      extendPause(flowOf(s), row, untilMs, true);
+      notePause(s, pausableKey(limit, key));
+    });
   }),
-  command(method.resumeLimitKey, (s, { name, key }) =>
-    changeKey(s, findLimitToChange(s, name), key, false, (row) => resumeKey(flowOf(s), row)),
-  ),
+  command(method.resumeLimitKey, (s, { name, key, pauseId }) => {
+    const limit = findLimitToChange(s, name);
+    if (isRefusal(limit)) return limit;
+    const refusal = noteResume(s, pausableKey(limit, key), pauseId);
+    return refusal ?? changeKey(s, limit, key, false, (row) => resumeKey(flowOf(s), row));
+  }),
 ];
 
 export const limitQueries = [
@@ -259,6 +268,20 @@ function changeKey(s: State, limit: Limit | Refusal, name: string, isSetting: bo
   return { key: describeKeyNamed(flow, s.tenant, limit, name, s.logTimeMs) };
 }
 
+const pausableKey = ({ namespace, name: limit }: Limit, name: string): Pausable => ({
+  kind: "key",
+  namespace,
+  name,
+  limit,
+});
+
+/** A key that waits for its rate limit has an ID too, because resuming it would also end a newer pause. */
+export function pauseIdOfKey(flow: FlowState, key: number): string | undefined {
+  const state = flow.keys.state.get(key);
+  if (state !== LimitKeyState.PAUSED && state !== LimitKeyState.RATE_LIMITED) return undefined;
+  return pauseIdOf(flow.s, pausableKey(flow.limitOf(key), flow.keys.name(key)));
+}
+
 function describeCapacity({ concurrency, rate, periodMs, burst }: Capacity) {
   return { concurrency, rate, periodMs: BigInt(periodMs), burst };
 }
@@ -315,6 +338,7 @@ function describeKey(flow: FlowState, tenant: Tenant, key: number, nowMs: number
     pending: BigInt(keys.pending.get(key) + (key === limit.sharedKey ? sharedPending(limit) : 0)),
     opensAt: opensMs === undefined ? undefined : timestampFromMs(opensMs),
     holders: holdersOf(flow, tenant, key),
+    pauseId: pauseIdOfKey(flow, key),
   };
 }
 

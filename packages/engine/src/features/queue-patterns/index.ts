@@ -3,7 +3,7 @@
 // never ends another. `selection.ts` has the patterns of workers.
 
 import { PausedPatternSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
-import { type PauseQueuesRequest, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { type PauseQueuesRequest, QueueService, type ResumeQueuesRequest } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { isRefusal, overlapsScope, quoted, type Refusal, readQueuePattern, refuse } from "@corvo/protocol";
 import { command, defineFeature, query } from "../../core/feature.js";
 import { quotaExceeded } from "../../core/quotas.js";
@@ -15,6 +15,7 @@ import { EventType } from "../../core/tables/event-types.js";
 import type { PausedPattern, Queue } from "../../core/tables/queues.js";
 import { type Tenant, tenantName } from "../../core/tenant.js";
 import { clear } from "../../lifecycle/clear.js";
+import { notePause, noteResume, pausablePattern } from "../../lifecycle/pauses.js";
 import { destroy } from "../../lifecycle/queue-commands.js";
 import { queueRecord } from "../../lifecycle/read-queues.js";
 import { selectQueues } from "./selection.js";
@@ -36,7 +37,10 @@ export const queuePatterns = defineFeature({
       method.pauseQueues,
       (s, request) => patternRefusal(s.tenant, request.pattern, "change") ?? pause(s, request),
     ),
-    command(method.resumeQueues, (s, { pattern }) => patternRefusal(s.tenant, pattern, "change") ?? resume(s, pattern)),
+    command(
+      method.resumeQueues,
+      (s, request) => patternRefusal(s.tenant, request.pattern, "change") ?? resume(s, request),
+    ),
     command(method.clearQueues, (s, request) => {
       const queues = confirmedQueues(s, request.pattern, request.confirm);
       if (isRefusal(queues)) return queues;
@@ -86,7 +90,8 @@ function indexPauses(s: State): void {
 
 function pause(s: State, { pattern, note }: PauseQueuesRequest) {
   const { namespace } = s.tenant;
-  if (pauseTable.find(s, namespace, pattern) === undefined) {
+  const isNew = pauseTable.find(s, namespace, pattern) === undefined;
+  if (isNew) {
     const { own, ofOthers } = pauseTable.share(s, namespace);
     const full = quotaExceeded("paused patterns", tenantName(s, s.tenant), own, pausesMax, ofOthers, pausesOfOthersMax);
     if (full !== undefined) return full;
@@ -96,14 +101,17 @@ function pause(s: State, { pattern, note }: PauseQueuesRequest) {
   }
   const queues = queuesMatching(s, s.tenant, pattern);
   for (const queue of queues) applyPauses(s, queue, note);
-  return { matched: queues.length };
+  const pauseId = notePause(s, pausablePattern(namespace, pattern));
+  return { matched: queues.length, pauseId: isNew ? pauseId : undefined };
 }
 
-function resume(s: State, pattern: string) {
+function resume(s: State, { pattern, pauseId }: ResumeQueuesRequest) {
   const { namespace } = s.tenant;
   const queues = queuesMatching(s, s.tenant, pattern);
   const row = pauseTable.find(s, namespace, pattern);
   if (row !== undefined) {
+    const refusal = noteResume(s, pausablePattern(namespace, pattern), pauseId);
+    if (refusal !== undefined) return refusal;
     row.remove();
     s.queues.pausedPatterns.set(
       namespace,

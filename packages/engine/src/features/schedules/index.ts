@@ -15,6 +15,7 @@ import { ensure } from "../../core/tables/invariant.js";
 import { jobStateNames } from "../../core/tables/job-table.js";
 import { type Tenant, writtenNameFor } from "../../core/tenant.js";
 import { EnqueueOutcome } from "../../lifecycle/enqueue.js";
+import { notePause, noteResume, pauseIdOf } from "../../lifecycle/pauses.js";
 import { isNamespaceStopped } from "../access/deleted-namespaces.js";
 import { declaredRefusal, putSchedule, removeSchedule } from "./put.js";
 import {
@@ -25,6 +26,7 @@ import {
   dropSlots,
   outcomeTable,
   parseContent,
+  pausableSchedule,
   recordOutcome,
   runSlot,
   type ScheduleRow,
@@ -60,6 +62,7 @@ export interface ScheduleRecord {
   /** The PutScheduleRequest. */
   content: Uint8Array;
   paused: boolean;
+  pauseId?: string;
   createdMs: number;
   updatedMs: number;
   /** The time of the next run including jitter, or 0 if there is none or it is not known yet. */
@@ -99,8 +102,8 @@ export const schedules = defineFeature({
       if (refusal === undefined) removeSchedule(s, schedule);
       return refusal ?? {};
     }),
-    command(method.pauseSchedule, (s, { name }) => setPaused(s, name, true)),
-    command(method.resumeSchedule, (s, { name }) => setPaused(s, name, false)),
+    command(method.pauseSchedule, (s, { name }) => pause(s, name)),
+    command(method.resumeSchedule, (s, { name, pauseId }) => resume(s, name, pauseId)),
     command(method.runSchedule, (s, { name }) => {
       const schedule = namedSchedule(s, name);
       const job = isRefusal(schedule)
@@ -206,14 +209,26 @@ function namedSchedule(s: State, name: string): ScheduleRow | Refusal {
   return foreignNameRefusal(s, "schedule", name, "name") ?? refuse("NOT_FOUND", `schedule "${name}" not found`);
 }
 
-/** Pausing also skips a buffered slot. After resuming, the next slot is the first one after now. */
-function setPaused(s: State, name: string, paused: boolean) {
+/** Pausing also skips a buffered slot. */
+function pause(s: State, name: string) {
   const schedule = namedSchedule(s, name);
   if (isRefusal(schedule)) return schedule;
-  if (schedule.paused === paused) return {};
-  schedule.paused = paused;
-  if (paused) stopTiming(s, schedule);
-  else startTiming(s, schedule, parseContent(schedule.bytes));
+  const pauseId = notePause(s, pausableSchedule(schedule));
+  if (schedule.paused) return {};
+  schedule.paused = true;
+  stopTiming(s, schedule);
+  return { pauseId };
+}
+
+/** The next slot is the first one after now. */
+function resume(s: State, name: string, pauseId: string) {
+  const schedule = namedSchedule(s, name);
+  if (isRefusal(schedule)) return schedule;
+  if (!schedule.paused) return {};
+  const refusal = noteResume(s, pausableSchedule(schedule), pauseId);
+  if (refusal !== undefined) return refusal;
+  schedule.paused = false;
+  startTiming(s, schedule, parseContent(schedule.bytes));
   return {};
 }
 
@@ -257,6 +272,7 @@ function readSchedule(s: State, tenant: Tenant, schedule: ScheduleRow): Schedule
     id: scheduleId(schedule),
     name: writtenNameFor(s, tenant, namespace, schedule.key),
     content: schedule.bytes,
+    pauseId: paused ? pauseIdOf(s, pausableSchedule(schedule)) : undefined,
     nextMs: schedule.nextMs === 0 ? 0 : schedule.dueMs,
     lastRunMs: schedule.lastCreatedMs,
     recentOutcomes: Array.from(

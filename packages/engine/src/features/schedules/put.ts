@@ -12,11 +12,13 @@ import type { State } from "../../core/state.js";
 import type { AnyTable } from "../../core/table.js";
 import { encode, encodeUtf8 } from "../../core/tables/bytes.js";
 import { jobRefusal } from "../../lifecycle/enqueue.js";
+import { notePause } from "../../lifecycle/pauses.js";
 import { chainRefusal } from "../chains/admission.js";
 import {
   dropSlots,
   outcomeTable,
   parseContent,
+  pausableSchedule,
   planNextRun,
   type ScheduleContent,
   type ScheduleRow,
@@ -113,6 +115,7 @@ export function addSchedule(s: State, request: PutScheduleRequest): ScheduleRow 
   const schedule = addNamed(s, scheduleTable, request.name, encode(PutScheduleRequestSchema, request));
   schedule.createdMs = s.logTimeMs;
   schedule.paused = request.paused ?? false;
+  if (schedule.paused) notePause(s, pausableSchedule(schedule));
   startTiming(s, schedule, parseContent(schedule.bytes));
   return schedule;
 }
@@ -134,6 +137,7 @@ export function replaceSchedule(s: State, schedule: ScheduleRow, request: PutSch
     planNextRun(s, schedule, content);
   } else {
     dropSlots(s, schedule);
+    if (request.paused) notePause(s, pausableSchedule(schedule));
     schedule.paused = paused;
     startTiming(s, schedule, content);
   }

@@ -26,6 +26,7 @@ import { tenantOf } from "../../core/tenant.js";
 import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { EnqueueOutcome, type Inserted, insertUnattended, jobMemoryRefusal } from "../../lifecycle/enqueue.js";
 import { isHeldForReview } from "../../lifecycle/holds.js";
+import type { Pausable } from "../../lifecycle/pauses.js";
 import { keyOfCause } from "../../lifecycle/stable-keys.js";
 import { isWorkflow } from "../../lifecycle/suspension.js";
 import { scopeRefusal } from "./scope.js";
@@ -50,6 +51,12 @@ export const scheduleTable = defineTable({
     (tenant.inScope(key) && !scopeRefusal(s, tenant, new EnqueueRequestReader().read(parseContent(bytes).job))),
 });
 export type ScheduleRow = RowIn<typeof scheduleTable>;
+
+export const pausableSchedule = ({ namespace, key }: ScheduleRow): Pausable => ({
+  kind: "schedule",
+  namespace,
+  name: key,
+});
 
 /** The key is the schedule's name. The value has the final state of each of its latest jobs in one byte, newest first. */
 export const outcomeTable = defineTable({ kind: 43, owner: "namespace" });

@@ -10,6 +10,7 @@ import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
 import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { findNamespace } from "../../core/tenant.js";
+import { notePause, noteResume, type Pausable, pauseIdOf } from "../../lifecycle/pauses.js";
 
 export type WorkerOrder = "" | "quiet" | "stop";
 const workerOrdersMax = 10_000;
@@ -23,9 +24,18 @@ const { method } = ClusterService;
 export const workerCommands = defineFeature({
   tables: [orders],
   commands: [
-    command(method.quietWorker, (s, { id }) => setOrder(s, id, "quiet") ?? { status: "quiet" }),
+    command(method.quietWorker, (s, { id }) => {
+      const { namespace } = s.tenant;
+      const isNew = orders.find(s, namespace, id) === undefined;
+      const refusal = setOrder(s, id, "quiet");
+      return refusal ?? { status: "quiet", pauseId: isNew ? pauseIdOf(s, pausableWorker(namespace, id)) : undefined };
+    }),
     command(method.stopWorker, (s, { id }) => setOrder(s, id, "stop") ?? { status: "stopping" }),
-    command(method.resumeWorker, (s, { id }) => setOrder(s, id, "") ?? { status: "resumed" }),
+    command(
+      method.resumeWorker,
+      (s, { id, pauseId }) =>
+        noteResume(s, pausableWorker(s.tenant.namespace, id), pauseId) ?? setOrder(s, id, "") ?? { status: "resumed" },
+    ),
     internalCommand(Verb.FORGET_WORKER, ForgetWorkerCommandSchema, (s, { workerId, hostname }) => {
       const worker = findIdleWorker(s, s.tenant.namespace, workerId, hostname);
       if (worker !== undefined) s.workers.remove(worker);
@@ -41,8 +51,12 @@ export const workerCommands = defineFeature({
       const row = orders.count(s) === 0 ? undefined : orders.find(s, findNamespace(s, encodeUtf8(namespace)), id);
       return row === undefined ? "" : row.stop ? "stop" : "quiet";
     },
+    workerPauseId: (s, _tenant, namespace: string, id: string): string | undefined =>
+      pauseIdOf(s, pausableWorker(findNamespace(s, encodeUtf8(namespace)), id)),
   },
 });
+
+const pausableWorker = (namespace: number, name: string): Pausable => ({ kind: "worker", namespace, name });
 
 function findIdleWorker(s: State, namespace: number, id: string, hostname: string) {
   const name = encodeUtf8(id + hostname);
@@ -64,5 +78,6 @@ function setOrder(s: State, id: string, order: WorkerOrder): Refusal | undefined
   const row = known ?? orders.add(s, namespace, id);
   row.stop = order === "stop";
   row.dueMs = s.servingMs + workerOrderMs;
+  notePause(s, pausableWorker(namespace, id));
   return undefined;
 }

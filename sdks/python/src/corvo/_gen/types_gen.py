@@ -3124,12 +3124,14 @@ class BulkPreview:
 
     Attributes:
         count: The number of jobs that match the filter.
-        eligible: How many of the matching jobs are in a state that allows the action.
+        eligible: How many of the matching jobs are in a state that allows the action. For a retry, this
+            leaves out those among the first 10,000 that cannot continue, such as a job that has been retried as
+            a new one.
         token: A token that you can pass to `Bulk` to apply the action to exactly these jobs.
         expires_at: When the token expires.
         groups: The number of matching jobs for each queue, state and reason for waiting, largest group
             first.
-        sample: The IDs of the first few matching jobs.
+        sample: The IDs of a few matching jobs, eligible ones first.
         damaged_job_ids: The jobs that were left out although they may match, because their payloads are
             damaged on disk. At most 100 are listed.
         error_messages: If the filter names an error group, the five most frequent messages of the matching
