@@ -2,6 +2,7 @@
 
 import { isReference } from "@corvo/engine";
 import { JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { listedOptionBytes } from "@corvo/gen/corvo/v1/option_masks.js";
 import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { errorCause, isServerChainId, limits, namespaceIn } from "@corvo/protocol";
 import type { AgentFacts } from "./agent.js";
@@ -32,6 +33,8 @@ const asked = {
   agent: null as Pick<AgentFacts, "maxIterations" | "maxCostUsd"> | null,
   /** The job's limits, group and sequence. */
   flow: null as string | null,
+  /** The options that have `for_lists`, as an encoded `EnqueueRequest`. */
+  options: null as Uint8Array | null,
 };
 
 export function factsOfRequest(bytes: Buffer, start: number, end: number): typeof asked {
@@ -51,6 +54,7 @@ export function factsOfRequest(bytes: Buffer, start: number, end: number): typeo
     asked.agent = { maxIterations, maxCostUsd };
   } else asked.agent = null;
   asked.flow = r.hasFlow ? flowText(bytes.subarray(r.flowStart, r.flowEnd)) : null;
+  asked.options = listedOptionBytes(r) ?? null;
   asked.chain = textOrNull(bytes, r.chainIdStart, r.chainIdEnd);
   asked.chainStep = r.hasChainStep ? r.chainStep : null;
   return asked;

@@ -30,6 +30,7 @@ const columns = [
   "agent",
   "flow",
   "tags",
+  "options",
   "cause",
   "error_kind",
   "error_step",
@@ -42,34 +43,22 @@ const columns = [
   "undone",
   "cost",
 ] as const;
-/** Columns that most jobs leave empty. Rows without them use a shorter statement, which saves a third of the time. */
-const optionalColumns = new Set([
-  "scheduled",
-  "failed",
-  "expires",
-  "worker",
-  "unique_key",
-  "idempotency_key",
-  "parent",
-  "chain",
-  "chain_step",
-  "batch",
-  "agent",
-  "flow",
-  "tags",
-  "cause",
-  "error_kind",
-  "error_step",
-  "error_type",
-  "errors",
-  "hold",
-  "hold_kind",
-  "awaited",
-  "undos",
-  "undone",
-  "cost",
-]);
-const plainColumns = columns.filter((name) => !optionalColumns.has(name));
+/** Most jobs leave all other columns empty. Their rows use a shorter statement, which saves a third of the time. */
+const plainColumns: (typeof columns)[number][] = [
+  "seq",
+  "queue",
+  "state",
+  "priority",
+  "attempt",
+  "max_retries",
+  "created",
+  "started",
+  "completed",
+  "epoch",
+  "segment",
+  "position",
+  "reference",
+];
 /** The number of rows in one statement. */
 const rowsAtOnce = 15;
 /** Columns that never change. */
@@ -89,7 +78,7 @@ export class JobWriter {
     this.upsertMany = db.prepare(upsertOf(plainColumns, rowsAtOnce));
   }
 
-  /** Writes a row without optional columns, possibly later, together with others. */
+  /** Writes a row that has only the `plainColumns`, possibly later, together with others. */
   addPlain(values: readonly unknown[]): void {
     for (const value of values) this.waiting.push(value);
     if (this.waiting.length === rowsAtOnce * plainColumns.length) this.flush();

@@ -5,7 +5,7 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 21;
+export const schemaVersion = 22;
 
 /**
  * The table `jobs` has one row per job in any state. `seq` is also the order of creation, and times are Unix
@@ -47,6 +47,7 @@ CREATE TABLE jobs(
   agent TEXT,
   flow TEXT,
   tags TEXT,
+  options BLOB,
   cause TEXT,
   error_kind INTEGER,
   error_step TEXT,

@@ -344,12 +344,13 @@ export class ViewStore {
       row.scheduled + row.failed + row.expires === 0 &&
       worker === null &&
       d === noDocument &&
+      q.options === null &&
       chainStep === null;
     const head = [seq, serial, state, priority, attempt, retries, created];
     if (plain) return this.jobs.addPlain([...head, started, completed, epoch, segment, position, q.reference]);
     const { scheduled, failed, expires } = row;
     const times = [scheduled || null, started, completed, failed || null, expires || null];
-    const rare = [worker, unique_key, idempotency_key, parent, chain, chainStep, batch, agent, flow, tags];
+    const rare = [worker, unique_key, idempotency_key, parent, chain, chainStep, batch, agent, flow, tags, q.options];
     const holdKind = state === JobState.held ? d.hold && firstHoldKind(d.hold) : null;
     const failure = [d.cause, d.errorKind, d.errorStep, d.errorType, d.errors];
     const outcome = [...failure, d.hold, holdKind, row.awaited, d.undos, d.undone, d.cost];

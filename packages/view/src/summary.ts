@@ -4,6 +4,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { firstLine, formatJobId } from "@corvo/protocol";
 import { agentFacts } from "./agent.js";
 import { causeSql } from "./error-columns.js";
@@ -13,7 +14,7 @@ import { longestAwaited } from "./waiting.js";
 
 /** Returns the columns of a `SummaryRow`, from the table `j`. */
 export const summaryColumns = (level: number): string =>
-  `seq, queue, state, priority, attempt, max_retries, created, scheduled, started, completed, failed, worker, unique_key, parent, chain, chain_step, batch, agent, flow, tags, ${causeSql(level)} AS cause, substr(errors, 1, 256) AS error, hold, awaited, undos, undone, cost`;
+  `seq, queue, state, priority, attempt, max_retries, created, scheduled, started, completed, failed, worker, unique_key, parent, chain, chain_step, batch, agent, flow, tags, options, ${causeSql(level)} AS cause, substr(errors, 1, 256) AS error, hold, awaited, undos, undone, cost`;
 
 export interface SummaryRow {
   seq: number;
@@ -36,6 +37,7 @@ export interface SummaryRow {
   agent: string | null;
   flow: string | null;
   tags: string | null;
+  options: Uint8Array | null;
   cause: string | null;
   /** The start of the last error. */
   error: string | null;
@@ -77,6 +79,7 @@ export function summaryOf(row: SummaryRow, queue: string, payloadJson: string) {
     costUsd: row.cost ?? 0,
     agent: row.agent === null ? undefined : agentFacts(row.agent),
     flow: row.flow === null ? undefined : flowMessage(row.flow),
+    options: row.options === null ? undefined : fromBinary(EnqueueRequestSchema, row.options),
   };
 }
 
