@@ -34,7 +34,7 @@ it("leads from the limits to the waiting customer, to one of its jobs, and to th
   await page.getByRole("button", { name: "Resume key" }).click();
   await page.getByRole("heading", { name: /Its group "acme" has weight 1|No worker/ }).waitFor();
   expect(await page.locator(".facts").textContent()).toMatch(
-    /GroupacmeLimit tenantacmeLimit tokens\(no key\), cost [\d,]+.*Time limit1h 00m per attempt/,
+    /GroupacmeLimit tenantacmeLimit tokens\(no key\), cost [\d,]+.*Time limit1h 00m/,
   );
   expect((await read("limits/tenant/keys?key=acme")).keys).toMatchObject([{ state: "open", own: { concurrency: 3 } }]);
   expect(faults).toEqual([]);

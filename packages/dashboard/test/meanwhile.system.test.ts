@@ -107,7 +107,8 @@ it("adds a job with the settings of another, by the button and by the command", 
   const { rest } = server;
   const agent = { max_iterations: 3, max_cost_usd: 1.5, iteration_timeout: "90s" };
   const same = { retry_backoff: "fixed", callback_url: "https://example.com/cb", agent, tags: { a: "b" } };
-  const id = await rest.add("like", { ...same, priority: "7", retry_base_delay: "7s", retry_max_delay: "0s" });
+  const options = { priority: "7", retry_base_delay: "7s", retry_max_delay: "0s", expire_after: "1h" };
+  const id = await rest.add("like", { ...same, ...options });
   const { page } = await open(`${server.url}/ui/jobs/${id}`);
   await choose(page, "this page", "Duplicate");
   const dialog = page.getByRole("dialog");
@@ -124,8 +125,9 @@ it("adds a job with the settings of another, by the button and by the command", 
       priority: 7,
       retry_base_delay_ms: 7000,
       retry_max_delay_ms: 0,
+      options,
     });
-  expect(told).toContain("the callback to https://example.com/cb. Not copied: expiry");
+  expect(told).toContain("expire after 1h, callback URL https://example.com/cb. Not copied: checkpoint");
 });
 
 it("turns the pages of the audit log without a row twice, and filters from the first page", async () => {

@@ -98,6 +98,7 @@ function jobColumns(session: Session): Column<JobSummary>[] {
     { title: "GROUP", value: (job) => job.flow?.group, wide: true },
     { title: "SEQUENCE", value: (job) => job.flow?.sequence?.key, wide: true },
     { title: "TAGS", value: (job) => (job.tags === undefined ? "-" : JSON.stringify(job.tags)), wide: true },
+    { title: "OPTIONS", value: (job) => JSON.stringify(job.options), wide: true },
     { title: "DETAILS", value: detailsOf, cut: true },
   ];
 }

@@ -1,8 +1,9 @@
 // The dialog that enqueues a job.
-import { timestampFromMs } from "@bufbuild/protobuf/wkt";
+import { create } from "@bufbuild/protobuf";
+import { timestampDate, timestampFromMs } from "@bufbuild/protobuf/wkt";
 import type { Flow } from "@corvo/gen/corvo/v1/flow_pb.js";
 import type { Job } from "@corvo/gen/corvo/v1/job_pb.js";
-import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type EnqueueRequest, EnqueueRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { useState } from "react";
 import { call } from "../../api/call.js";
 import { corvo, flag } from "../../api/shell.js";
@@ -12,6 +13,7 @@ import { Select, TextField } from "../../components/form.js";
 import { JsonField, jsonError } from "../../components/json-field.js";
 import { at, navigate } from "../../router/location.js";
 import { modeName } from "../../words/flow.js";
+import { optionsIn, optionText } from "../../words/job-options.js";
 import { priorityNames } from "../../words/states.js";
 import { typedName } from "../../words/typed.js";
 
@@ -45,32 +47,18 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
     queue === ""
       ? "Enter a queue name first"
       : (fault ?? (isNumber ? undefined : "Max attempts must be a whole number"));
-  const startMs = runAt === "" ? undefined : new Date(runAt).getTime();
-  const facts = {
+  const request: EnqueueRequest = {
+    ...(like?.options ?? create(EnqueueRequestSchema)),
     queue,
-    payload,
+    // As text: large numbers keep their digits.
+    payloadJson: payload,
     priority,
     maxRetries: isNumber && retries !== "" ? Number(retries) : undefined,
     uniqueKey: uniqueKey.trim(),
-    tags: like?.tagsJson,
-    startMs,
+    tagsJson: like?.tagsJson ?? "",
+    scheduledAt: runAt === "" ? undefined : timestampFromMs(new Date(runAt).getTime()),
   };
-  const settings = like && settingsOf(like);
-  const enqueue = call(
-    WorkerService.method.enqueue,
-    {
-      queue: facts.queue,
-      // As text: large numbers keep their digits.
-      payloadJson: payload,
-      priority,
-      maxRetries: facts.maxRetries,
-      uniqueKey: facts.uniqueKey,
-      tagsJson: like?.tagsJson,
-      scheduledAt: startMs === undefined ? undefined : timestampFromMs(startMs),
-      ...settings,
-    },
-    enqueueCommand(facts, settings),
-  );
+  const enqueue = call(WorkerService.method.enqueue, request, enqueueCommand(request));
   const add = () =>
     act(enqueue, {
       done: ({ jobId, uniqueExisting, merged }) => {
@@ -108,66 +96,41 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
   );
 }
 
-/** Returns the request fields that a new job copies from an existing job, in addition to those in the dialog. */
-function settingsOf({ retryBackoff, retryBaseDelayMs, retryMaxDelayMs, callbackUrl, agent, flow, timeLimitMs }: Job) {
-  return {
-    flow,
-    timeLimitMs,
-    retryBackoff,
-    // As texts: the fields in milliseconds take 0 for the default.
-    retryBaseDelay: `${retryBaseDelayMs}ms`,
-    retryMaxDelay: `${retryMaxDelayMs}ms`,
-    callbackUrl,
-    agent: agent && {
-      maxIterations: agent.maxIterations,
-      maxCostUsd: agent.maxCostUsd,
-      iterationTimeout: agent.iterationTimeout,
-    },
-  };
-}
+/** The form has these options, and the functions below have their own words and flags for an agent and a flow. */
+const ownOptions = ["queue", "payload", "priority", "scheduled-at", "agent", "flow"];
 
-type Settings = ReturnType<typeof settingsOf>;
-
-/** Says what is copied and what is not. A job has the time at which it expires, but not the duration that was asked for. */
-function copiedText({ tagsJson, agent, callbackUrl, flow, timeLimitMs }: Job): string {
+/** Says what is copied and what is not. */
+function copiedText({ tagsJson, agent, flow, options }: Job): string {
   const copied = [
-    "the retry backoff",
     tagsJson && "the tags",
     agent && "the agent limits",
     flow?.group && "the group",
     flow?.limits.length && "the limits",
     flow?.sequence && `the sequence with its mode ${modeName(flow.sequence.mode)}`,
-    timeLimitMs > 0n && "the time limit",
-    callbackUrl && `the callback to ${callbackUrl}`,
-  ];
-  const left = "expiry, checkpoint, parent, dependencies, chain and batch";
-  return `Also copied: ${copied.filter(Boolean).join(", ")}. Not copied: ${left}.`;
+    ...optionsIn(options, [...ownOptions, "max-retries"]).map(optionText),
+  ].filter(Boolean);
+  const left = "Not copied: checkpoint, parent, dependencies, chain and batch.";
+  return copied.length === 0 ? left : `Also copied: ${copied.join(", ")}. ${left}`;
 }
 
-interface EnqueueFields {
-  queue: string;
-  payload: string;
-  priority: string;
-  maxRetries?: number;
-  uniqueKey: string;
-  /** A JSON object. */
-  tags?: string;
-  startMs?: number;
-}
+const shorterFlags: Readonly<Record<string, string>> = {
+  "max-retries": "max-attempts",
+  "retry-backoff": "backoff",
+  "retry-base-delay": "backoff-base",
+  "retry-max-delay": "backoff-max",
+};
 
-/** Formats the dialog's values as a `corvo enqueue` command. */
-function enqueueCommand(facts: EnqueueFields, settings: Partial<Settings> = {}): string {
-  const { queue, payload, priority, maxRetries, uniqueKey, tags, startMs } = facts;
-  const startAt = startMs === undefined || Number.isNaN(startMs) ? undefined : new Date(startMs).toISOString();
-  const { retryBackoff, retryBaseDelay, retryMaxDelay, callbackUrl, agent, flow, timeLimitMs } = settings;
+/** Formats a request as a `corvo enqueue` command. */
+function enqueueCommand(request: EnqueueRequest): string {
+  const { queue, payloadJson, priority, scheduledAt, agent, flow } = request;
+  const optionFlags = optionsIn(request, ownOptions).flatMap(({ name, values }) =>
+    values.flatMap((value) => flag(shorterFlags[name] ?? name, value)),
+  );
   return corvo(
-    ...["enqueue", queue || "QUEUE", payload, ...flag("priority", priority === "normal" ? "" : priority)],
-    ...[...flag("max-attempts", maxRetries), ...flag("unique-key", uniqueKey), ...flag("tags", tags)],
-    ...[...flag("scheduled-at", startAt), ...flag("callback-url", callbackUrl), ...flag("backoff", retryBackoff)],
-    ...[...flag("backoff-base", retryBaseDelay), ...flag("backoff-max", retryMaxDelay)],
+    ...["enqueue", queue || "QUEUE", payloadJson, ...flag("priority", priority === "normal" ? "" : priority)],
+    ...[...optionFlags, ...flag("scheduled-at", scheduledAt && timestampDate(scheduledAt).toISOString())],
     ...[...flag("agent-max-iterations", agent?.maxIterations), ...flag("agent-max-cost-usd", agent?.maxCostUsd)],
-    ...flag("agent-iteration-timeout", agent?.iterationTimeout),
-    ...[...flag("time-limit", timeLimitMs ? `${timeLimitMs}ms` : ""), ...(flow ? flowFlags(flow) : [])],
+    ...[...flag("agent-iteration-timeout", agent?.iterationTimeout), ...(flow ? flowFlags(flow) : [])],
   );
 }
 

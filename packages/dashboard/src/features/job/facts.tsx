@@ -10,11 +10,23 @@ import { jobsWhere, limitAt } from "../../words/addresses.js";
 import { attemptsText } from "../../words/attempts.js";
 import { inQuotes, keyText } from "../../words/conditions.js";
 import { keyName, modeName } from "../../words/flow.js";
+import { optionsIn } from "../../words/job-options.js";
 import { duration, exact, money } from "../../words/numbers.js";
 import { priorityNames } from "../../words/states.js";
 import { clock, msOf } from "../../words/time.js";
 import { objectOf, shown, valueText } from "../../words/untrusted.js";
 import { cancelWords } from "../../words/workflows.js";
+
+/** These options have a row or a panel that also shows their defaults or links to related jobs. */
+const shownElsewhere = [
+  "priority",
+  "max-retries",
+  "retry-backoff",
+  "retry-base-delay",
+  "retry-max-delay",
+  "flow",
+  "agent",
+];
 
 /** Shows the options with which a job was enqueued, and what it has cost. */
 export function JobFacts({ job }: { job: Job }) {
@@ -41,7 +53,7 @@ export function JobFacts({ job }: { job: Job }) {
     ...(job.flow ? flowRows(job.queue, job.flow) : []),
     // The server does not count an attempt while it is suspended.
     ["Attempts", job.awaited ? job.attempt + 1 : attemptsText(job)],
-    ["Time limit", job.timeLimitMs > 0n && `${duration(Number(job.timeLimitMs))} per attempt`],
+    ...optionsIn(job.options, shownElsewhere).map(({ label, text }): Fact => [label, shown(text, 200)]),
     ["Retry backoff", backoff],
     ["Worker", job.workerId && [job.workerId, job.hostname].filter(Boolean).join(", ")],
     ["Lease expires", time(job.leaseExpiresAt)],

@@ -8,6 +8,7 @@ import type { Column } from "../../components/table.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { attemptsText } from "../../words/attempts.js";
+import { optionsIn, optionText } from "../../words/job-options.js";
 import { valueAt } from "../../words/json-value.js";
 import { duration, money } from "../../words/numbers.js";
 import { priorityNames, stateName } from "../../words/states.js";
@@ -84,6 +85,7 @@ const choices: readonly Column<ListedJob>[] = [
   { title: "Unique key", width: upTo(140), cell: ({ job }) => job.uniqueKey || none },
   { title: "Group", width: upTo(120), cell: ({ job }) => job.flow?.group || none },
   { title: "Sequence", width: upTo(140), cell: ({ job }) => job.flow?.sequence?.key || none },
+  { title: "Options", width: upTo(180), cell: ({ job }) => optionsIn(job.options).map(optionText).join(", ") || none },
   { title: "Cost", width: upTo(64), number: true, cell: ({ job }) => (job.costUsd > 0 ? money(job.costUsd) : none) },
   {
     title: "Iteration",
