@@ -9,6 +9,7 @@ import {
   BulkGetJobsResponseSchema,
 } from "@corvo/gen/corvo/v1/job_pb.js";
 import { archiveSegmentBytesMax } from "@corvo/storage";
+import { recordOf } from "../../packages/simulator/src/job-record.js";
 import type { Command, Grant, JobRecord, Outcome } from "../../packages/simulator/src/model/command.js";
 import { Model } from "../../packages/simulator/src/model/model.js";
 import { waitsFor } from "../../packages/simulator/src/model/workflows.js";
@@ -22,7 +23,6 @@ import type { TestServer } from "../../server/test/harness.js";
 import { BulkCounts, isBulkOf, readTasks } from "./bulk.js";
 import { type Answer, Caller, pathOf } from "./caller.js";
 import { applyLogged, isServersOwn, type Logged, readLog, withLater } from "./log.js";
-import { recordOf } from "./record.js";
 
 /** A fetch that finds no job is aborted after this time. */
 const fetchDeadlineMs = 60;

@@ -1,5 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { Engine, type JobRecord, type Reads } from "@corvo/engine";
+import { Engine, jobMessage, type QueriedJob, type Reads } from "@corvo/engine";
+import type { Job } from "@corvo/gen/corvo/v1/job_pb.js";
 import { ChainSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits } from "@corvo/protocol";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -33,26 +34,21 @@ const jobsIn = async (rest: Rest, queue: string) =>
   (await exported(rest)).json.jobs.filter((job: { queue: string }) => job.queue === queue);
 
 /** A new field of jobs needs a decision here about what an export and import do with it. */
-const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
-  values: "history",
-  unreadable: "history",
-  lineage: "history",
+const fates: Record<Exclude<keyof Job, `$${string}`>, "same" | "related" | "history"> = {
   ...{ stepCount: "same", parentStep: "same", awaited: "same", ending: "history", retriedAs: "history" },
-  ...{ cancelCause: "history", resultError: "history" },
-  ...{ codeqCommand: "same", codeqTraceState: "same", codeqMaxAttempts: "same" },
-  ...{ codeqError: "history", codeqResultJson: "history" },
+  ...{ cancelCause: "history", resultError: "history", flow: "same", timeLimitMs: "same", callbackOf: "same" },
   ...{ undoCount: "history", undoneCount: "history", pointOfNoReturn: "history", undoing: "history" },
-  ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
+  ...{ queue: "same", state: "same", payloadJson: "same", priority: "same", tagsJson: "same", checkpointJson: "same" },
   ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },
-  ...{ uniqueKey: "same", callbackUrl: "same", traceparent: "same", scheduledMs: "same", expireMs: "same" },
-  ...{ idempotencyKey: "same", stableKey: "same", chainStep: "same", chainConfig: "same", parentId: "same" },
-  ...{ id: "related", seq: "related", chainId: "related", dependsOn: "related", waits: "related", batchId: "related" },
-  ...{ attempt: "history", workerId: "history", hostname: "history", hasWorker: "history", progress: "history" },
-  ...{ result: "history", leaseExpiresMs: "history", createdMs: "history", startedMs: "history", fence: "history" },
-  ...{ completedMs: "history", failedMs: "history", cancelledMs: "history", failures: "history", holds: "history" },
-  ...{ failuresTotal: "history", holdReason: "history", revisionNote: "history", revisions: "history" },
-  ...{ releases: "history", releaseReason: "history", costUsd: "history", endedIndex: "history" },
-  ...{ scheduleId: "history", scheduleSlotMs: "history", artifacts: "history", request: "related" },
+  ...{ uniqueKey: "same", callbackUrl: "same", scheduledAt: "same", expireAt: "same", creator: "history" },
+  ...{ idempotencyKey: "same", stableKey: "same", chainStep: "same", chainConfigJson: "same", parentId: "same" },
+  ...{ id: "related", chainId: "related", waitingFor: "related", batchId: "related" },
+  ...{ attempt: "history", workerId: "history", hostname: "history", progressJson: "history", fence: "history" },
+  ...{ resultJson: "history", leaseExpiresAt: "history", createdAt: "history", startedAt: "history" },
+  ...{ completedAt: "history", failedAt: "history", cancelledAt: "history", errors: "history", holds: "history" },
+  ...{ holdReason: "history", revisionNote: "history", revisions: "history" },
+  ...{ releases: "history", releaseReason: "history", costUsd: "history" },
+  ...{ scheduleId: "history", scheduleSlotAt: "history", artifacts: "history", options: "related" },
 } as const;
 
 it("everything that an enqueue can say about a job comes back, at any depth that it may have", async () => {
@@ -88,8 +84,8 @@ it("everything that an enqueue can say about a job comes back, at any depth that
   expect(answer.json).toEqual({ status: "ok", restored_jobs: 2, skipped_jobs: 0, namespace: "default" });
   const again = await exported(target);
   const [before, after] = read.mock.results.map(({ value }) =>
-    value.jobs.map((job: JobRecord) =>
-      Object.entries(job).filter(([name]) => fates[name as keyof JobRecord] === "same"),
+    value.jobs.map((job: QueriedJob) =>
+      Object.entries(jobMessage(job)).filter(([name]) => fates[name as keyof typeof fates] === "same"),
     ),
   );
   expect(before).toHaveLength(2);

@@ -29,7 +29,7 @@ export {
   otherQueues,
   QueueTotals,
 } from "./core/tables/queue-metrics.js";
-export { isReference, parseReference, type ValueReference } from "./core/tables/value-reference.js";
+export { isReference, parseReference, type ValueReference, valueLength } from "./core/tables/value-reference.js";
 export { type SearchableStep, type StepGroup, waitKindName } from "./core/tables/waiting-steps.js";
 export { isOther, mayKnow, queuesOf } from "./core/tenant.js";
 export type { ViewFeed } from "./core/view-feed.js";
@@ -59,9 +59,11 @@ export { AckOutcome } from "./lifecycle/ack.js";
 export { damageRefusal } from "./lifecycle/damaged-jobs.js";
 export { EnqueueOutcome } from "./lifecycle/enqueue.js";
 export type { Explanation } from "./lifecycle/explain.js";
-export { copiedOptions, copiedOptionsToJson, readOptions } from "./lifecycle/job-options.js";
+export { baseDelayMs, maxDelayMs } from "./lifecycle/fail.js";
+export { agentOf, artifactsOf, jobMessage, summaryMessage } from "./lifecycle/job-messages.js";
+export { copiedOptions, copiedOptionsToJson } from "./lifecycle/job-options.js";
 export { joinedResponses, type Remainder } from "./lifecycle/partial-commands.js";
-export { type JobBrief, type JobRecord, payloadLengthOf } from "./lifecycle/read-jobs.js";
+export type { QueriedJob } from "./lifecycle/queried-job.js";
 export type { MeasuredQueue, QueueActivity, QueueRecord, WorkerRecord } from "./lifecycle/read-queues.js";
 export type { ParsedId } from "./lifecycle/reads.js";
 export { requestIdReused } from "./lifecycle/request-ids.js";

@@ -146,7 +146,7 @@ class Promises {
       if (event.type === "completed") this.completed.add(id);
       // A job is fetched only after all its dependencies were completed.
       if (event.type === "started")
-        for (const other of this.bench.job(id)?.dependsOn ?? [])
+        for (const other of this.bench.job(id)?.request.dependsOn ?? [])
           expect([id, other, this.completed.has(other)]).toEqual([id, other, true]);
       if (event.type !== "batch_completed") continue;
       // A batch completes once, when all its members have ended, and then its callback exists.

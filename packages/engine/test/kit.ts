@@ -11,7 +11,14 @@ import {
   type Verb,
 } from "@corvo/protocol";
 import { keyOfValue } from "../src/core/tables/value-reference.js";
-import { type ArchivePlace, Engine, type EngineOptions, ValueUnreadable } from "../src/index.js";
+import {
+  type ArchivePlace,
+  Engine,
+  type EngineOptions,
+  jobMessage,
+  type QueriedJob,
+  ValueUnreadable,
+} from "../src/index.js";
 
 /** An archive in memory. Like a real store, it finds the latest record of a job, and checks who owns a value. */
 export class MemoryArchive {
@@ -206,6 +213,12 @@ export class Bench {
     return found === undefined ? undefined : this.engine.readArchived(found.bytes, found.place);
   }
 
+  /** Returns a job as `GetJob` shows it. */
+  shown(id: string) {
+    const job = this.job(id);
+    return job && jobMessage(job);
+  }
+
   restored(): Promise<Engine> {
     return restarted(this.engine, this.options);
   }
@@ -264,3 +277,11 @@ export const allAuditRows = {
   offset: 0,
   limit: Infinity,
 };
+
+/** Returns all that a query says about a job as plain data, for comparisons. */
+export function jobData(job: QueriedJob) {
+  const { request, document, ...columns } = job;
+  const { traceparent, codeqCommand, codeqTraceState, codeqMaxAttempts } = request;
+  const hidden = { traceparent, codeqCommand, codeqTraceState, codeqMaxAttempts, lineage: [...document.lineageBytes] };
+  return { ...columns, ...hidden, ...jobMessage(job) };
+}

@@ -198,7 +198,7 @@ test("the jobs of default alone may grow beyond the limit by a third", () => {
     const value = { jobs: { [jobId]: { progressJson: JSON.stringify({ at: "x".repeat(size) }) } } };
     const body = toBinary(HeartbeatRequestSchema, create(HeartbeatRequestSchema, value));
     expect(bench.apply({ verb: Verb.HEARTBEAT, namespace: "default", body }).refusal).toBeUndefined();
-    return bench.job(jobId)!.progress.length;
+    return bench.shown(jobId)!.progressJson.length;
   };
   bench.freeMemoryBytes = -20_000;
   expect(beat(1000)).toBe(1009);

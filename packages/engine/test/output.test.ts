@@ -136,7 +136,7 @@ test("a job keeps its newest megabyte, outside of memory and of its archive reco
   expect(run.engine.memoryOf("default")).toBeLessThan(64 * 1024);
   run.call(ack, run.claim);
   expect(run.archive.records.get(1)!.bytes.length).toBeLessThan(8 * 1024);
-  expect({ ...run.job(run.jobId) }.id).toBe(run.jobId);
+  expect(run.shown(run.jobId)!.id).toBe(run.jobId);
   expect(reads).not.toHaveBeenCalled();
   const seqs = run.entries().map(({ seq }) => Number(seq));
   expect(seqs.length).toBeCloseTo(1030, -1.5);

@@ -32,7 +32,7 @@ import { forEachSeed } from "../../../tools/seeded.js";
 import { JobState, SplitImpossible } from "../src/index.js";
 import { Dice } from "./dice.js";
 import { Commands } from "./fuzz.js";
-import { Bench, type CommandGiven } from "./kit.js";
+import { Bench, type CommandGiven, jobData } from "./kit.js";
 import { Transcript } from "./transcript.js";
 
 type Caller = Omit<CommandGiven, "verb" | "body">;
@@ -246,7 +246,7 @@ describe("server settings", () => {
 
   test("the newest policy holds a job, even if the copy of an older one arrives later", () => {
     const [first, second] = shardsOf(2);
-    const holdReason = () => second.job(work(second, acme, { agent: {} }, { agentStatus: "continue" }))?.holdReason;
+    const holdReason = () => second.shown(work(second, acme, { agent: {} }, { agentStatus: "continue" }))?.holdReason;
     run(first, policy({ name: "older", minIteration: 1 }, confinedAdmin));
     second.nowMs += 1;
     run(second, policy({ name: "own", minIteration: 1 }, acme));
@@ -321,7 +321,9 @@ describe("splitting one shard into several", () => {
     const page = { after: "", max: 10_000 };
     const finished = validRecords(bench).flatMap(({ bytes, place }) => reads.readArchived(bytes, place) ?? []);
     return {
-      jobs: [...reads.liveFrom(0, 10_000).jobs, ...finished].sort((a, b) => a.seq - b.seq),
+      jobs: [...reads.liveFrom(0, 10_000).jobs, ...finished]
+        .sort((a, b) => a.seq - b.seq)
+        .map((job) => ({ ...jobData(job), request: job.request.encoded })),
       queues: reads.queues(),
       counts: reads.counts("", 0, bench.nowMs),
       batches: reads.batches(page, "").found,

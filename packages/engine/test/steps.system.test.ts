@@ -35,7 +35,7 @@ import { JobState, joinedResponses } from "../src/index.js";
 import { Dice } from "./dice.js";
 import { Commands } from "./fuzz.js";
 import { JobCopies } from "./job-copies.js";
-import { Bench, type CommandGiven } from "./kit.js";
+import { Bench, type CommandGiven, jobData } from "./kit.js";
 import { listSteps, parseUpdate } from "./transcript-steps.js";
 
 type Lease = { jobId: string; fence: bigint };
@@ -292,7 +292,7 @@ function undoBookings(bench: StepBench, job: Lease): number[] {
   const undone: number[] = [];
   for (continueAll(bench); bench.job(job.jobId)?.state === JobState.rollingBack; continueAll(bench)) {
     const [undo] = bench.fetch("voids");
-    const { completed, resultJson } = bench.job(undo.jobId)!.undoing!;
+    const { completed, resultJson } = bench.shown(undo.jobId)!.undoing!;
     undone.push(bookings.indexOf(resultJson));
     expect(completed).toBe(resultJson !== "");
     bench.ack([undo]);
@@ -373,7 +373,7 @@ test("an undo job keeps its large result through a retry and an undelete, and re
   const undo = takeUndo();
   expect(bench.job(undo.jobId)!.values).toMatchObject([{ length: result.length }]);
   bench.kill(undo);
-  expect(bench.job(undo.jobId)).toMatchObject({ state: JobState.dead, undoing });
+  expect(bench.shown(undo.jobId)).toMatchObject({ state: JobState.dead, undoing });
   bench.retry(job);
   expect(takeUndo().jobId).toBe(undo.jobId);
 
@@ -384,7 +384,7 @@ test("an undo job keeps its large result through a retry and an undelete, and re
   bench.archive.values.clear();
   copies.undelete([]);
   bench.engine.checkInvariants();
-  expect(bench.job(undo.jobId)!.undoing).toMatchObject(undoing);
+  expect(bench.shown(undo.jobId)!.undoing).toMatchObject(undoing);
 });
 
 test("an undo job whose result cannot be read is not sent to a worker", () => {
@@ -737,7 +737,7 @@ test("jobs that are deleted at random come back as they were once they are appro
     const copies = new JobCopies(bench);
     const parents = [formatJobId(1, 1)];
     const describe = (id: string): string => {
-      const { values, request, waits, dueMs, ...job } = bench.job(id) as unknown as Record<string, unknown>;
+      const { waits, ...job } = jobData(bench.job(id)!);
       // Steps are listed in the order of their last change, and a deletion can change one.
       const steps = bench.allSteps(id).sort((a, b) => (a.name < b.name ? -1 : 1));
       return JSON.stringify([job, steps], (_, value) => (typeof value === "bigint" ? `${value}` : value));
@@ -751,7 +751,7 @@ test("jobs that are deleted at random come back as they were once they are appro
       if (dice.chance(2)) copies.backUp();
       const jobs = dice.chance(25) ? engine.liveFrom(0, 1000).jobs : [];
       if (jobs.length === 0) continue;
-      const { id, state, parentStep, queue, scheduledMs } = dice.one(jobs);
+      const { id, state, parentStep, queue, scheduledMs } = jobData(dice.one(jobs));
       // An approval makes a job pending at once if its time has come.
       const isOverdue = scheduledMs > 0 && scheduledMs <= bench.nowMs;
       const isAlone = state !== JobState.active && !parentStep && !bench.allSteps(id).some((step) => step.childJobId);

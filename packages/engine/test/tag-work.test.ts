@@ -164,10 +164,10 @@ test("a heartbeat beyond the limit is refused as a whole", () => {
     const jobs = Object.fromEntries(some.map((id) => [id, { usage }]));
     return bench.apply(command(Verb.HEARTBEAT, encodeHeartbeatRequest, { jobs })).refusal;
   };
-  const before = bench.job(ids[0]);
+  const before = bench.shown(ids[0]);
   bench.nowMs += 1000;
   expect(beat(ids)).toMatchObject({ reason: "TOO_LARGE", field: "jobs" });
-  expect(bench.job(ids[0])).toEqual(before);
+  expect(bench.shown(ids[0])).toEqual(before);
   expect(beat(ids.slice(0, fitting))).toBeUndefined();
 });
 

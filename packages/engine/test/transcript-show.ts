@@ -1,15 +1,15 @@
-import { type Engine, type JobRecord, jobStateNames, type QueueRecord } from "../src/index.js";
+import { type Engine, jobMessage, jobStateNames, type QueriedJob, type QueueRecord } from "../src/index.js";
 
 /** Log time 0 of a transcript. */
 export const epochMs = 1_700_000_000_000;
 
-export function showJob(job: JobRecord): string {
-  const text = new TextDecoder();
+export function showJob(found: QueriedJob): string {
+  const job = jobMessage(found);
   const parts = [jobStateNames[job.state], `queue=${job.queue}`];
-  if (job.waits > 0) parts.push(`waits=${job.waits}`);
+  if (found.waits > 0) parts.push(`waits=${found.waits}`);
   if (job.batchId !== "") parts.push(`batch=${job.batchId}`);
   if (job.chainStep !== undefined) parts.push(`step=${job.chainStep} of ${job.chainId}`);
-  if (job.chainId !== "") parts.push(`payload=${text.decode(job.payload)}`);
+  if (job.chainId !== "") parts.push(`payload=${job.payloadJson}`);
   if (job.attempt > 0) parts.push(`attempt=${job.attempt}`);
   for (const field of [
     "leaseExpiresMs",
@@ -20,12 +20,12 @@ export function showJob(job: JobRecord): string {
     "failedMs",
     "cancelledMs",
   ] as const) {
-    if (job[field] !== 0) parts.push(`${field.slice(0, -2)}=${job[field] - epochMs}`);
+    if (found[field] !== 0) parts.push(`${field.slice(0, -2)}=${found[field] - epochMs}`);
   }
   if (job.fence > 0) parts.push(`fence=${job.fence}`);
-  if (job.hasWorker) parts.push(`worker=${job.workerId}@${job.hostname}`);
+  if (found.hasWorker) parts.push(`worker=${job.workerId}@${job.hostname}`);
   for (const field of ["progress", "checkpoint", "result"] as const)
-    if (job[field].length > 0) parts.push(`${field}=${text.decode(job[field])}`);
+    if (job[`${field}Json`] !== "") parts.push(`${field}=${job[`${field}Json`]}`);
   if (job.agent !== undefined)
     parts.push(`agent=${job.agent.iteration}/${job.agent.maxIterations} cost=${job.agent.totalCostUsd}`);
   if (job.costUsd > 0 && job.agent === undefined) parts.push(`cost=${job.costUsd}`);
@@ -38,8 +38,7 @@ export function showJob(job: JobRecord): string {
   if (job.releases > 0) parts.push(`releases=${job.releases}`);
   if (job.releaseReason !== "") parts.push(`because="${job.releaseReason}"`);
   if (job.revisionNote !== "") parts.push(`note="${job.revisionNote}" revisions=${job.revisions}`);
-  if (job.failures.length > 0)
-    parts.push(`failures=[${job.failures.map((f) => `${f.attempt}: ${f.error}`).join("; ")}]`);
+  if (job.errors.length > 0) parts.push(`failures=[${job.errors.map((f) => `${f.attempt}: ${f.error}`).join("; ")}]`);
   return parts.join(" ");
 }
 

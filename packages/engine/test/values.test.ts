@@ -59,8 +59,8 @@ test("a client that sends the reference to another job's value gets its own byte
   client.onJob(Verb.RETRY, jobId);
   client.fetch();
   client.send(Verb.ACK, pb.AckRequestSchema, { jobId, resultJson: forged, checkpointJson: forged });
-  const { payload, checkpoint, result, failures } = client.job(jobId)!;
-  expect([...[payload, checkpoint, result].map(text), failures[0].backtrace]).toEqual(Array(4).fill(forged));
+  const { payloadJson, checkpointJson, resultJson, errors } = client.shown(jobId)!;
+  expect([payloadJson, checkpointJson, resultJson, errors[0].backtrace]).toEqual(Array(4).fill(forged));
 });
 
 test("a revision cannot put a forged reference into a job that collects", () => {
@@ -175,10 +175,9 @@ test("a query reads only the values that its caller uses", () => {
   const jobId = client.add({ payloadJson: large("p"), checkpointJson: large("c") });
   const read = vi.spyOn(client.archive, "readValue");
   const job = client.job(jobId)!;
-  const brief = client.engine.briefOfLive(parseJobId(jobId)!)!;
   expect([job.values.length, read.mock.calls.length]).toEqual([2, 0]);
-  expect([job.payload, job.payload, brief.payload].map(text)).toEqual(Array(3).fill(large("p")));
-  expect(read).toHaveBeenCalledTimes(2);
+  expect([job.payload, job.payload].map(text)).toEqual(Array(2).fill(large("p")));
+  expect(read).toHaveBeenCalledTimes(1);
 });
 
 test("each value of a backlog is handed out for loading once, before its job is fetched", () => {

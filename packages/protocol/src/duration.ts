@@ -10,7 +10,7 @@ const durationMsMax = 9_223_372_036_854;
  * Parses a duration such as `1h30m`, `1.5s`, `250ms` or `0` without allocating. The result is rounded up to whole
  * milliseconds, so that no timer fires early. Returns NaN if the range is empty or is not a duration.
  */
-export function durationMs(buf: Uint8Array, start: number, end: number): number {
+export function durationMs(buf: Uint8Array, start = 0, end = buf.length): number {
   let pos = start;
   let negative = false;
   if (pos < end && (buf[pos] === 0x2b || buf[pos] === 0x2d)) negative = buf[pos++] === 0x2d;

@@ -7,15 +7,13 @@ import {
   encodeFinishedJobCommand,
   type FinishedJobFactInit,
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { commandFlags, decodeUtf8 } from "@corvo/protocol";
+import { commandFlags } from "@corvo/protocol";
 import type { ArchivePlace } from "@corvo/storage";
 import type { Command } from "./commands.js";
 import type { FinishedJob, JobDamaged, RepairingReader } from "./repairing-reader.js";
 
 /** Finds finished jobs in the archive by their sequence numbers. */
 export type FinishedJobs = Pick<RepairingReader, "find" | "findEach">;
-
-const archived = new ArchivedJobReader();
 
 /**
  * Looks up finished jobs that other jobs depend on, and keeps only the few fields that the engine needs. The lookup
@@ -33,9 +31,8 @@ export async function finishedFacts(
   await jobs.findEach(
     seqs,
     ({ seq, place, bytes }) => {
-      const { state, createdMs, queueStart, queueEnd } = archived.read(bytes, 0, bytes.length);
-      const name = decodeUtf8(bytes.subarray(queueStart, queueEnd));
-      if (!queues.has(name)) queues.set(name, new Uint8Array(bytes.subarray(queueStart, queueEnd)));
+      const { state, createdMs, queueBytes, queueText: name } = new ArchivedJobReader().read(bytes);
+      if (!queues.has(name)) queues.set(name, new Uint8Array(queueBytes));
       facts.set(seq, { seq, state, createdMs, queue: queues.get(name), ...place });
       return mayContinue?.();
     },

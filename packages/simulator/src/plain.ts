@@ -4,76 +4,26 @@ import {
   bulkOutcomeNames,
   bulkStateNames,
   type BulkTaskRecord as EngineBulkTask,
-  type JobRecord as EngineJob,
   type QueueRecord as EngineQueue,
   type IterationInfo,
+  jobMessage,
   jobStateNames,
+  type QueriedJob,
 } from "@corvo/engine";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { formatJobId, readBulkBlock } from "@corvo/protocol";
-import type { BulkTaskRecord, JobRecord, JobState, QueueRecord } from "./model/command.js";
+import { recordOf } from "./job-record.js";
+import type { BulkTaskRecord, JobRecord, QueueRecord } from "./model/command.js";
 import { actionOf } from "./wire/commands.js";
 
 const text = new TextDecoder();
 
-export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]): JobRecord {
-  const {
-    id,
-    queue,
-    priority,
-    attempt,
-    maxRetries,
-    retryBaseDelayMs,
-    retryMaxDelayMs,
-    uniqueKey,
-    workerId,
-    hostname,
-    parentId,
-    createdMs,
-  } = record;
+export function plainJob(record: QueriedJob, iterations: readonly IterationInfo[]): JobRecord {
   return {
-    id,
-    queue,
-    state: jobStateNames[record.state] as JobState,
-    payload: text.decode(record.payload),
-    priority,
-    attempt,
-    maxRetries,
-    retryBackoff: record.retryBackoff,
-    retryBaseDelayMs,
-    retryMaxDelayMs,
-    uniqueKey,
-    workerId,
-    hostname,
-    tags: text.decode(record.tags),
-    progress: text.decode(record.progress),
-    checkpoint: text.decode(record.checkpoint),
-    result: text.decode(record.result),
-    leaseExpiresMs: given(record.leaseExpiresMs),
-    scheduledMs: given(record.scheduledMs),
+    ...recordOf(jobMessage(record)),
+    // A timestamp cannot show an expiry after the year 9999.
     expireMs: given(record.expireMs),
-    parentId,
-    createdMs,
-    startedMs: given(record.startedMs),
-    completedMs: given(record.completedMs),
-    failedMs: given(record.failedMs),
-    cancelledMs: given(record.cancelledMs),
-    errors: record.failures.map(({ attempt: at, kind, error, backtrace, atMs }) => ({
-      attempt: at,
-      kind: FailureKind[kind].toLowerCase(),
-      error,
-      backtrace,
-      atMs,
-    })),
-    agent: record.agent,
-    holdReason: record.holdReason,
-    holds: record.holds.map(({ kind, id }) => `${HoldKind[kind].toLowerCase()} ${id}`),
-    note: record.revisionNote,
-    revisions: record.revisions,
-    releases: record.releases,
-    releaseReason: record.releaseReason,
-    costUsd: record.costUsd,
+    waits: record.waits,
     iterations: iterations.map((one) => ({
       ...{
         id: one.id,
@@ -84,21 +34,14 @@ export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]
       },
       ...{ result: text.decode(one.result), costUsd: one.costUsd },
     })),
-    batchId: record.batchId,
-    scheduleId: record.scheduleId,
-    scheduleSlotMs: given(record.scheduleSlotMs),
-    chainId: chainIdOf(record.chainId),
-    chainStep: record.chainStep,
-    chainConfig: record.chainConfig.length > 0 ? (JSON.parse(text.decode(record.chainConfig)) as object) : undefined,
-    waits: record.waits,
-    fence: record.fence,
   };
 }
 
 export type WorkflowRecord = ReturnType<typeof plainWorkflow>;
 
 /** Returns what the checks in `steps/` read of a job. */
-export function plainWorkflow({ id, state, attempt, holds, ending, cancelCause, undoing, tags }: EngineJob) {
+export function plainWorkflow(job: QueriedJob) {
+  const { id, state, attempt, holds, ending, cancelCause, undoing, tagsJson } = jobMessage(job);
   return {
     id,
     state: jobStateNames[state] as string,
@@ -108,7 +51,7 @@ export function plainWorkflow({ id, state, attempt, holds, ending, cancelCause, 
     ending,
     cancelCause,
     undoing,
-    tags: text.decode(tags),
+    tags: tagsJson,
   };
 }
 
@@ -184,11 +127,6 @@ export function plainBulkTask(task: EngineBulkTask, blocks: readonly Uint8Array[
     },
     ...{ createdMs, stepMs, endedMs: given(endedMs), items },
   };
-}
-
-/** Treats all IDs that the server created as equal. */
-export function chainIdOf(id: string): string {
-  return /^chn_[0-9a-f]{26}$/.test(id) ? "new" : id;
 }
 
 /** Converts the engine's 0 to undefined. */

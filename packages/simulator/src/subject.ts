@@ -2,13 +2,14 @@
 // finished jobs in the archive.
 
 import { create, type DescMethod, toBinary } from "@bufbuild/protobuf";
-import { Engine, type JobRecord as EngineJob, type EngineOptions, ValueUnreadable } from "@corvo/engine";
+import { Engine, type EngineOptions, type QueriedJob, ValueUnreadable } from "@corvo/engine";
 import { StateHashCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
 import { ListStepsResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { commandFlags, formatJobId, isRefusal, mayNeedArchive, parseJobId, Verb } from "@corvo/protocol";
 import { type Purge, purgeCommand } from "@corvo/replica";
 import { archiveRecordOverheadBytes } from "@corvo/storage";
+import { chainIdOf } from "./job-record.js";
 import { MemoryArchive } from "./memory-archive.js";
 import type {
   BatchRecord,
@@ -26,7 +27,7 @@ import type {
   ScheduleRecord,
   WorkerRecord,
 } from "./model/command.js";
-import { chainIdOf, given, plainBulkTask, plainJob, plainQueue, plainWorkflow, type WorkflowRecord } from "./plain.js";
+import { given, plainBulkTask, plainJob, plainQueue, plainWorkflow, type WorkflowRecord } from "./plain.js";
 import { encodeCommand, type WireCommand } from "./wire/commands.js";
 import {
   type ArchivedFact,
@@ -209,7 +210,7 @@ export class Subject {
     return record && plainWorkflow(record);
   }
 
-  #read(id: string): EngineJob | undefined {
+  #read(id: string): QueriedJob | undefined {
     const parsed = parseJobId(id);
     if (!parsed) throw new Error(`${id} is not a job ID`);
     const live = this.#engine.findLive(parsed);

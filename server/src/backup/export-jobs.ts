@@ -1,11 +1,10 @@
 // Exports the jobs and queues of a namespace as JSON.
 
-import type { ArchivePlace, JobRecord, QueueRecord, Reads } from "@corvo/engine";
-import { copiedOptionsToJson, jobStateNames, ValueUnreadable } from "@corvo/engine";
+import type { ArchivePlace, QueriedJob, QueueRecord, Reads } from "@corvo/engine";
+import { agentOf, baseDelayMs, copiedOptionsToJson, jobStateNames, maxDelayMs, ValueUnreadable } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { decodeUtf8, formatJobId, jobIdSequences, textOf } from "@corvo/protocol";
+import { decodeUtf8, jobIdSequences } from "@corvo/protocol";
 import { formats } from "@corvo/protocol/formats";
 import { ArchiveDamaged, type DamagedRange } from "@corvo/storage";
 import { defaultNamespace, Principal } from "../auth/principal.js";
@@ -25,7 +24,6 @@ const sliceJobs = 500;
  */
 const roundsMax = 5;
 const archiveStart = { segment: 0, offset: 0 };
-const archived = new ArchivedJobReader();
 
 /**
  * Streams a namespace's jobs and queues in the format of Corvo 0.3, with the unfinished jobs first:
@@ -68,11 +66,11 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       hasDamage ||= !reads.wasDeleted(range.seq);
       logOmission(range);
     };
-    const leaveOut = ({ createdMs, seq }: JobRecord, damage: string): void => {
+    const leaveOut = (job: QueriedJob, damage: string): void => {
       hasDamage = true;
-      context.log.warn("the export leaves out a damaged job", { job_id: formatJobId(createdMs, seq), damage });
+      context.log.warn("the export leaves out a damaged job", { job_id: job.id, damage });
     };
-    const add = (job: JobRecord): void => {
+    const add = (job: QueriedJob): void => {
       let text: string;
       try {
         text = jobText(job, reads);
@@ -141,7 +139,8 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
 
 const isBefore = (a: ArchivePlace, b: ArchivePlace): boolean => (a.segment - b.segment || a.offset - b.offset) < 0;
 
-const hasRelations = (job: JobRecord): boolean => job.chainId !== "" || job.parentId !== "" || job.batchId !== "";
+const hasRelations = ({ request }: QueriedJob): boolean =>
+  request.hasChainId || request.hasParentId || request.hasBatchId;
 
 /**
  * Yields the finished jobs that are stored on disk from position `start` onward. It skips the jobs in `seen`, and adds
@@ -155,7 +154,7 @@ async function* archivedJobs(
   seen: SequenceSet,
   pause: () => unknown,
   onDamaged: (range: DamagedRange) => void,
-): AsyncGenerator<{ job: JobRecord; place: ArchivePlace }> {
+): AsyncGenerator<{ job: QueriedJob; place: ArchivePlace }> {
   let read = 0;
   let from = start;
   let wanted: SequenceSet | undefined;
@@ -167,7 +166,7 @@ async function* archivedJobs(
       if ("skipTo" in item || item.isValue) continue;
       const { bytes, place } = item;
       if (++read % sliceJobs === 0) await pause();
-      const { seq, createdMs } = archived.read(bytes, 0, bytes.length);
+      const { seq, createdMs } = new ArchivedJobReader().read(bytes);
       if (seen.has(seq) || wanted?.has(seq) === false) continue;
       const current = () =>
         reads.readArchived(bytes, place) ?? reads.findLive({ createdMs, seq40: seq % jobIdSequences });
@@ -180,47 +179,43 @@ async function* archivedJobs(
   } while (wanted !== undefined);
 }
 
-const request = new EnqueueRequestReader();
-
-function jobText(job: JobRecord, reads: Reads): string {
-  const json = (bytes: Uint8Array | undefined): string =>
-    bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
+function jobText(job: QueriedJob, reads: Reads): string {
+  const json = (text: string): string => (text === "" ? "null" : text.trim());
+  const { request, document } = job;
   const hold = job.holds.at(0);
-  const r = request.read(job.request);
+  const agent = agentOf(job);
   const facts = {
-    id: job.id === "" ? formatJobId(job.createdMs, job.seq) : job.id,
+    id: job.id,
     queue: job.queue,
     state: jobStateNames[job.state],
     priority: job.priority,
     attempt: job.attempt,
     // An import must leave to the worker's definition what the producer has left to it.
-    max_retries: r.hasMaxRetries ? job.maxRetries : undefined,
-    retry_backoff: textOf(r.buf, r.retryBackoffStart, r.retryBackoffEnd) || undefined,
-    retry_base_delay_ms:
-      r.retryBaseDelayMs > 0 || r.retryBaseDelayEnd > r.retryBaseDelayStart ? job.retryBaseDelayMs : undefined,
-    retry_max_delay_ms:
-      r.retryMaxDelayMs > 0 || r.retryMaxDelayEnd > r.retryMaxDelayStart ? job.retryMaxDelayMs : undefined,
-    unique_key: job.uniqueKey === "" ? undefined : job.uniqueKey,
-    idempotency_key: job.idempotencyKey || undefined,
-    stable_key: job.stableKey === job.id ? undefined : job.stableKey,
-    parent_id: job.parentId === "" ? undefined : job.parentId,
-    batch_id: job.batchId || undefined,
+    max_retries: request.hasMaxRetries ? request.maxRetries : undefined,
+    retry_backoff: request.retryBackoff || undefined,
+    retry_base_delay_ms: request.retryBaseDelayMs > 0 || request.hasRetryBaseDelay ? baseDelayMs(request) : undefined,
+    retry_max_delay_ms: request.retryMaxDelayMs > 0 || request.hasRetryMaxDelay ? maxDelayMs(request) : undefined,
+    unique_key: request.uniqueKey || undefined,
+    idempotency_key: request.idempotencyKey || undefined,
+    stable_key: request.stableKey || undefined,
+    parent_id: request.parentId || undefined,
+    batch_id: request.batchId || undefined,
     chain_id: job.chainId || undefined,
-    chain_step: job.chainStep ?? (job.chainId === "" ? undefined : 0),
+    chain_step: request.hasChainStep || request.hasChainId ? request.chainStep : undefined,
     unmet_dependencies: unmetDependencies(job, reads),
     sequence_position: reads.sequencePosition(job),
     hold_reason: hold && (hold.reason || "the job was held when it was exported"),
     // These four fields tell an import that the job must not run again as a plain job.
     step_count: job.stepCount || undefined,
-    parent_step: job.parentStep || undefined,
+    parent_step: document.parentStepText || undefined,
     workflow: reads.usesWorkflow(job) || undefined,
     inherits_cost_limit: reads.inheritsCostLimit(job) || undefined,
-    ...copiedOptionsToJson(job.request),
-    agent: job.agent && {
-      max_iterations: job.agent.maxIterations,
-      max_cost_usd: job.agent.maxCostUsd,
-      iteration_timeout: job.agent.iterationTimeout,
-      iteration: job.agent.iteration,
+    ...copiedOptionsToJson(request.encoded),
+    agent: agent && {
+      max_iterations: agent.maxIterations,
+      max_cost_usd: agent.maxCostUsd,
+      iteration_timeout: agent.iterationTimeout,
+      iteration: agent.iteration,
     },
     created_at: time(job.createdMs),
     scheduled_at: time(job.scheduledMs),
@@ -230,17 +225,23 @@ function jobText(job: JobRecord, reads: Reads): string {
     failed_at: time(job.failedMs),
     cancelled_at: time(job.cancelledMs),
   };
-  const documents = `"payload":${json(job.payload)},"tags":${json(job.tags)},"checkpoint":${json(job.checkpoint)},"result":${json(job.result)},"chain_config":${json(job.chainConfig)}`;
-  return `${JSON.stringify(facts).slice(0, -1)},${documents}}`;
+  const documents = [
+    `"payload":${json(decodeUtf8(job.payload))}`,
+    `"tags":${json(request.tagsJson)}`,
+    `"checkpoint":${json(decodeUtf8(job.checkpoint))}`,
+    `"result":${json(decodeUtf8(job.result))}`,
+    `"chain_config":${json(job.chainConfigJson)}`,
+  ];
+  return `${JSON.stringify(facts).slice(0, -1)},${documents.join()}}`;
 }
 
 /**
  * Returns the IDs of the dependencies that a job is still waiting for. Returns undefined if the job never had
  * dependencies, or if it has finished, because that information is then no longer kept.
  */
-function unmetDependencies(job: JobRecord, reads: Pick<Reads, "stillWaits">): string[] | undefined {
-  if (job.dependsOn.length === 0 || job.endedIndex !== 0) return undefined;
-  return job.waits === 0 ? [] : job.dependsOn.filter((id) => reads.stillWaits(job, id));
+function unmetDependencies(job: QueriedJob, reads: Pick<Reads, "stillWaits">): string[] | undefined {
+  if (job.request.dependsOnCount === 0 || job.endedIndex !== 0) return undefined;
+  return job.waits === 0 ? [] : job.request.dependsOn.filter((id) => reads.stillWaits(job, id));
 }
 
 function queueText(queue: QueueRecord): string {

@@ -1,6 +1,6 @@
 // Builds the HTTP request that delivers a task's result to its webhook, in codeQ's format.
 
-import type { JobRecord, WebhookDeliveryRecord } from "@corvo/engine";
+import type { QueriedJob, WebhookDeliveryRecord } from "@corvo/engine";
 import { namespaceIn, parseJobId } from "@corvo/protocol";
 import { JobDamaged } from "@corvo/replica";
 import { ArchiveDamaged } from "@corvo/storage";
@@ -23,17 +23,18 @@ export async function taskCallback(
   const record = event.place && (await deps.archive.read(event.place).catch(ignoreErased));
   const job = record ? deps.replica.engine.readEnded(record) : await endedJob(deps, event.jobId);
   // Only codeQ tasks get this callback.
-  const result = job?.codeqCommand ? resultOf(job) : undefined;
+  const result = job?.request.hasCodeqCommand ? resultOf(job) : undefined;
   if (job === undefined || result === undefined) return undefined;
   const waitMs = deps.codeq.buckets.webhook.waitMs(event.url, "task_result");
   if (waitMs > 0) return waitMs;
   const { codeq } = deps.options;
   const command = commandOf({
-    codeqCommand: job.codeqCommand,
+    request: job.request,
     queue: plainQueue({ namespace: namespaceIn(job.queue) }, job.queue),
   });
   const json = result.resultJson || "null";
-  const { taskId, status, error = "", artifacts = null, completedAt } = result;
+  const { taskId, status, error, completedAt } = result;
+  const artifacts = result.artifacts.length === 0 ? null : result.artifacts;
   const text = JSON.stringify({ taskId, eventType: command, status, result: 0, error, artifacts, completedAt });
   const body = Buffer.from(text.replace('"result":0', () => `"result":${json}`));
   return {
@@ -66,10 +67,10 @@ function ignoreLost(cause: unknown): undefined {
 }
 
 /** Returns the headers that continue the producer's trace. */
-function traceHeaders(job: JobRecord): Record<string, string> {
-  if (!isTraceparent(job.traceparent)) return {};
-  const state = job.codeqTraceState;
-  return { traceparent: job.traceparent, ...(isTraceState(state) && { tracestate: state }) };
+function traceHeaders({ request }: QueriedJob): Record<string, string> {
+  const { traceparent, codeqTraceState: tracestate } = request;
+  if (!isTraceparent(traceparent)) return {};
+  return { traceparent, ...(isTraceState(tracestate) && { tracestate }) };
 }
 
 /**
@@ -81,6 +82,5 @@ async function endedJob({ replica }: Pick<CodeqDeps, "replica">, id: string) {
   const parsed = parseJobId(id);
   const seq = parsed && replica.engine.finishedSeq(parsed);
   const found = seq === undefined ? undefined : await replica.archive.find(seq).catch(ignoreLost);
-  const job: JobRecord | undefined = found && replica.engine.readArchived(found.bytes, found.place);
-  return job;
+  return found && replica.engine.readArchived(found.bytes, found.place);
 }

@@ -2,7 +2,7 @@
 // is called its "command", and each command maps to one Corvo queue.
 
 import { fromBinary } from "@bufbuild/protobuf";
-import type { JobBrief } from "@corvo/engine";
+import type { QueriedJob } from "@corvo/engine";
 import {
   FetchBatchRequestSchema,
   FetchBatchResponseSchema,
@@ -19,7 +19,7 @@ import { CallParts } from "./call-parts.js";
 import { codeqCaller } from "./caller.js";
 import { invalidRequest } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
-import { findBrief } from "./find-task.js";
+import { findUnfinished } from "./find-task.js";
 import { memoryOfFetch } from "./memory.js";
 import { commandOf, queueOf } from "./task.js";
 
@@ -60,7 +60,7 @@ export class TaskClaims {
   constructor(private readonly deps: CodeqDeps) {}
 
   /** Leases tasks to the caller, and waits if there are none. Returns an empty list if none arrived in time. */
-  async claim(call: Call, options: ClaimOptions): Promise<JobBrief[]> {
+  async claim(call: Call, options: ClaimOptions): Promise<QueriedJob[]> {
     const commands = allowedCommands(call, options.commands);
     checkRoomForResponse(call.principal);
     if (commands !== undefined) return lease(this.deps, call, options, commands.map(queueOf), options.waitMs);
@@ -78,8 +78,8 @@ export class TaskClaims {
    * call to finish. Every job needs its own Raft command, so releasing all of a stream's tasks at once could overflow
    * the queue of pending commands.
    */
-  giveBackAll(call: Call, jobs: readonly JobBrief[]): Promise<unknown> {
-    const one = (job: JobBrief): Promise<void> => release(this.deps, call, job.id, job.fence);
+  giveBackAll(call: Call, jobs: readonly QueriedJob[]): Promise<unknown> {
+    const one = (job: QueriedJob): Promise<void> => release(this.deps, call, job.id, job.fence);
     return (this.releasing = this.releasing.then(() => Promise.allSettled(jobs.map(one))));
   }
 
@@ -87,7 +87,7 @@ export class TaskClaims {
    * Claims tasks from any of the tenant's queues. New queues can appear during the wait, so the fetch is repeated with
    * a fresh list of queues.
    */
-  private async claimAnyCommand(call: Call, options: ClaimOptions, namespace: string): Promise<JobBrief[]> {
+  private async claimAnyCommand(call: Call, options: ClaimOptions, namespace: string): Promise<QueriedJob[]> {
     const { readTurns, replica, clock } = this.deps;
     const untilMs = clock.monotonicMs() + options.waitMs;
     const attempts = new CallParts(call);
@@ -175,7 +175,7 @@ async function lease(
   { leaseSeconds, count, bytesMax = Number.POSITIVE_INFINITY }: ClaimOptions,
   queues: string[],
   waitMs: number,
-): Promise<JobBrief[]> {
+): Promise<QueriedJob[]> {
   const workerId = codeqCaller(call).rights.id;
   const leaseDuration = leaseSeconds > 0 ? leaseSeconds : deps.options.codeq.defaultLeaseSeconds;
   const request = { queues, workerId, count, leaseDuration: Math.min(leaseDuration, 86_400) };
@@ -194,7 +194,7 @@ async function lease(
   if (response === undefined) return [];
   // Look up the fetched jobs, and leave out any job that was cancelled or deleted since the fetch.
   const jobs = fromBinary(FetchBatchResponseSchema, response).jobs.flatMap(({ jobId, fence }) => {
-    const job = findBrief(deps, call, jobId);
+    const job = findUnfinished(deps, call, jobId);
     return job?.fence === Number(fence) ? [job] : [];
   });
   const kept = call.aborted ? 0 : countFitting(jobs, bytesMax);
@@ -204,16 +204,16 @@ async function lease(
 }
 
 /** Returns an upper bound for the size of a task on the wire. */
-export function taskBytes({ payload, queue, workerId, callbackUrl, codeqCommand, codeqTraceState }: JobBrief): number {
-  const chars = queue.length + workerId.length + callbackUrl.length + codeqCommand.length + codeqTraceState.length;
-  return 256 + payload.length + 3 * chars;
+export function taskBytes({ payload, queue, workerId, request }: QueriedJob): number {
+  const texts = [queue, workerId, request.callbackUrl, request.codeqCommand, request.codeqTraceState];
+  return texts.reduce((sum, text) => sum + 3 * text.length, 256 + payload.length);
 }
 
 /**
  * Returns how many jobs from the start of the list fit into `bytesMax` bytes. The first job is always included, even if
  * it is larger.
  */
-function countFitting(jobs: readonly JobBrief[], bytesMax: number): number {
+function countFitting(jobs: readonly QueriedJob[], bytesMax: number): number {
   let bytes = 0;
   for (let i = 0; i < jobs.length; i++) {
     bytes += taskBytes(jobs[i]);

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
-import type { JobBrief } from "@corvo/engine";
+import type { QueriedJob } from "@corvo/engine";
 import {
   type EnqueueRequestInit,
   encodeEnqueueBatchRequest,
@@ -19,7 +19,7 @@ import { sizeLimitsAt } from "../rpc/size-limits.js";
 import { timestamp } from "../util/messages.js";
 import { executeBatch } from "./batch.js";
 import type { CodeqDeps } from "./deps.js";
-import { findBrief, findLikelyLive } from "./find-task.js";
+import { findLikelyLive, findUnfinished } from "./find-task.js";
 import { shortCharsMax } from "./short-fields.js";
 import { convertPriority, queueOf } from "./task.js";
 import { written } from "./written.js";
@@ -62,12 +62,12 @@ export class TaskCreator {
    * Creates a codeQ task, and returns the Corvo job that stores it. If the idempotency key is already in use, it
    * returns the existing job.
    */
-  async create(call: Call, task: NewTask): Promise<JobBrief> {
+  async create(call: Call, task: NewTask): Promise<QueriedJob> {
     const key = keyOf(task.idempotencyKey);
     let suffix = "";
     for (let round = 0; round <= deletedMax; round++) {
       const id = await this.add(call, task, key === "" ? "" : key + suffix);
-      const record = findBrief(this.deps, call, id) ?? (await findLikelyLive(this.deps, call, id));
+      const record = findUnfinished(this.deps, call, id) ?? (await findLikelyLive(this.deps, call, id));
       if (record !== undefined) return record;
       // The idempotency key belongs to a job that was deleted. To create a new job, the next round uses the key with
       // the deleted job's ID appended.

@@ -2,7 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
-import { type JobBrief, JobState } from "@corvo/engine";
+import { JobState, type QueriedJob } from "@corvo/engine";
 import { encodeAckBatchRequest, encodeAckRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   AckBatchResponseSchema,
@@ -27,7 +27,7 @@ import { executeBatch } from "./batch.js";
 import { codeqCaller, type WorkerRights } from "./caller.js";
 import { invalidRequest } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
-import { findBrief, findLikelyLive } from "./find-task.js";
+import { findLikelyLive, findUnfinished } from "./find-task.js";
 import { jobIdOf, taskIdOf } from "./ids.js";
 import { attemptsOf, commandOf, queueOf, resultOf } from "./task.js";
 import { written } from "./written.js";
@@ -170,7 +170,7 @@ export class TaskHolder {
     });
   }
 
-  private async end(call: Call, job: JobBrief, ending: TaskResult, artifacts: StoredArtifact[]): Promise<string> {
+  private async end(call: Call, job: QueriedJob, ending: TaskResult, artifacts: StoredArtifact[]): Promise<string> {
     const { status, result, error } = ending;
     const report = { artifacts, codeqError: error };
     const { id: jobId, fence } = job;
@@ -190,7 +190,7 @@ export class TaskHolder {
     return jobId;
   }
 
-  private count(job: JobBrief, status: "COMPLETED" | "FAILED"): void {
+  private count(job: QueriedJob, status: "COMPLETED" | "FAILED"): void {
     this.deps.codeqMetrics.taskEnded(commandOf(job), status, this.deps.nowMs() - job.createdMs);
   }
 
@@ -198,8 +198,8 @@ export class TaskHolder {
    * Returns a task's job, and throws unless the caller holds the job's lease. `late` is the error message to use if the
    * job is no longer running.
    */
-  private async held(call: Call, id: string, late: "not-owner" | "not-in-progress"): Promise<JobBrief> {
-    const job = findBrief(this.deps, call, jobIdOf(id)) ?? (await findLikelyLive(this.deps, call, jobIdOf(id)));
+  private async held(call: Call, id: string, late: "not-owner" | "not-in-progress"): Promise<QueriedJob> {
+    const job = findUnfinished(this.deps, call, jobIdOf(id)) ?? (await findLikelyLive(this.deps, call, jobIdOf(id)));
     if (job === undefined) throw notFound();
     if (job.state !== JobState.active) throw late === "not-owner" ? notOwner() : notInProgress();
     if (!holds(call, job)) throw notOwner();
@@ -228,7 +228,7 @@ function toCodeqError(cause: unknown, late: "not-owner" | "not-in-progress"): un
 }
 
 /** Reports whether the caller holds the lease of an active job. */
-function holds(call: Call, job: Pick<JobBrief, "workerId" | "queue">): boolean {
+function holds(call: Call, job: Pick<QueriedJob, "workerId" | "queue">): boolean {
   const { rights } = codeqCaller(call);
   return job.workerId === rights.id && worksOn(rights, [job.queue]);
 }

@@ -1,6 +1,6 @@
 // Finds the job that belongs to a codeQ task.
 
-import type { JobBrief, JobRecord } from "@corvo/engine";
+import type { QueriedJob } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { readsOf } from "../rpc/context.js";
@@ -8,12 +8,12 @@ import { findJob } from "../rpc/find-job.js";
 import type { CodeqDeps } from "./deps.js";
 
 /**
- * Returns a summary of a job that is still in memory, or undefined for any other job. This synchronous lookup is the
+ * Returns a job that is still in memory, or undefined for any other job. This synchronous lookup is the
  * fast path, because workers mostly refer to jobs that have not finished yet.
  */
-export function findBrief(deps: CodeqDeps, call: Call, jobId: string): JobBrief | undefined {
+export function findUnfinished(deps: CodeqDeps, call: Call, jobId: string): QueriedJob | undefined {
   const id = parseJobId(jobId);
-  return id && readsOf(deps, call).briefOfLive(id);
+  return id && readsOf(deps, call).findLive(id);
 }
 
 /**
@@ -21,9 +21,9 @@ export function findBrief(deps: CodeqDeps, call: Call, jobId: string): JobBrief 
  * from disk. Each namespace may run only one such read at a time, because a small batch can ask for thousands of jobs
  * and each read loads a whole job.
  */
-export function findLikelyLive(deps: CodeqDeps, call: Call, jobId: string): Promise<JobRecord | undefined> {
+export function findLikelyLive(deps: CodeqDeps, call: Call, jobId: string): Promise<QueriedJob | undefined> {
   const id = parseJobId(jobId);
-  const find = (): Promise<JobRecord | undefined> => findJob(deps, call, jobId);
+  const find = (): Promise<QueriedJob | undefined> => findJob(deps, call, jobId);
   const hasEnded = id !== undefined && readsOf(deps, call).finishedSeq(id) !== undefined;
   return hasEnded ? deps.readTurns.long(call, find) : find();
 }

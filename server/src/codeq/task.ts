@@ -1,6 +1,6 @@
 // Converts a Corvo job to a codeQ task, with its command (the task type), status, attempts and result.
 
-import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
+import { artifactsOf, JobState, type QueriedJob } from "@corvo/engine";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { isoTime, wholeSeconds } from "../util/times.js";
 import { taskIdOf } from "./ids.js";
@@ -20,7 +20,8 @@ export function isEnded(state: number): boolean {
  * Returns a job's codeQ command (its task type) as the producer spelled it. Any caller can set `codeqCommand`, and a job
  * can be moved, so the field is used only if it matches the queue name, ignoring case.
  */
-export function commandOf({ codeqCommand, queue }: Pick<JobBrief, "codeqCommand" | "queue">): string {
+export function commandOf({ request, queue }: Pick<QueriedJob, "request" | "queue">): string {
+  const { codeqCommand } = request;
   return queueOf(codeqCommand) === queue ? codeqCommand : queue;
 }
 
@@ -28,13 +29,14 @@ export function commandOf({ codeqCommand, queue }: Pick<JobBrief, "codeqCommand"
  * Returns a task's `attempts` and `maxAttempts` as codeQ reports them. Each delivery to a worker counts as one attempt.
  * With the setting `attemptCounting: codeq`, each nack and each expired lease counts as an additional attempt.
  */
-export function attemptsOf(job: JobBrief): { attempts: number; maxAttempts: number } {
-  const { attempt, maxRetries, failuresTotal, codeqMaxAttempts: maxAttempts } = job;
+export function attemptsOf(job: QueriedJob): { attempts: number; maxAttempts: number } {
+  const { attempt, maxRetries } = job;
+  const maxAttempts = job.request.codeqMaxAttempts;
   if (maxAttempts === 0 || Math.ceil(maxAttempts / 2) !== maxRetries)
     return { attempts: attempt, maxAttempts: maxRetries };
   // Cap the number of failures at the number of attempts, because retrying a dead job resets `attempt` but not
   // `failuresTotal`.
-  return { attempts: attempt + Math.min(attempt, failuresTotal), maxAttempts };
+  return { attempts: attempt + Math.min(attempt, job.document.failuresTotal), maxAttempts };
 }
 
 function statusOf(state: number): { status: string; lastKnownLocation: string } {
@@ -59,9 +61,10 @@ function statusOf(state: number): { status: string; lastKnownLocation: string } 
 }
 
 /** Returns a task's error message, or an empty string if it has none. */
-function errorOf(record: JobRecord): string {
-  if (record.state === JobState.completed) return record.codeqError ?? record.resultError;
-  if (record.state === JobState.cancelled) return record.codeqError ?? (record.releaseReason || "cancelled");
+function errorOf(record: QueriedJob): string {
+  const { document } = record;
+  if (record.state === JobState.completed) return document.codeqErrorText || document.resultErrorText;
+  if (record.state === JobState.cancelled) return document.codeqErrorText || document.releaseReasonText || "cancelled";
   if (record.state !== JobState.dead) return "";
   const last = record.failures.at(-1);
   return last?.kind === FailureKind.LEASE_EXPIRED ? "LEASE_EXPIRED" : (last?.error ?? "");
@@ -71,26 +74,25 @@ function errorOf(record: JobRecord): string {
 export const convertPriority = (priority: number): number => 9 - priority;
 
 /** Describes a job as a task of codeQ's REST API. `tenant` is empty for the default tenant. */
-export function taskMessage(record: JobBrief | JobRecord, tenant: string) {
+export function taskMessage(record: QueriedJob, tenant: string) {
   const { status, lastKnownLocation } = statusOf(record.state);
   const { attempts, maxAttempts } = attemptsOf(record);
-  const whole = "completedMs" in record ? record : undefined;
-  const endedMs = whole === undefined ? 0 : Math.max(whole.completedMs, whole.cancelledMs);
+  const endedMs = record.completedMs || record.cancelledMs;
   return {
     id: taskIdOf(record.id),
     command: commandOf(record),
     payload: decoder.decode(record.payload),
     priority: convertPriority(record.priority),
-    webhook: record.callbackUrl,
-    traceParent: record.traceparent,
-    traceState: record.codeqTraceState,
+    webhook: record.request.callbackUrl,
+    traceParent: record.request.traceparent,
+    traceState: record.request.codeqTraceState,
     status,
     lastKnownLocation,
     workerId: record.state === JobState.active ? record.workerId : "",
     leaseUntil: record.leaseExpiresMs === 0 ? "" : wholeSeconds(record.leaseExpiresMs),
     attempts,
     maxAttempts,
-    error: whole === undefined ? "" : errorOf(whole),
+    error: errorOf(record),
     resultKey: isEnded(record.state) ? "codeq:results" : "",
     tenantId: tenant,
     createdAt: isoTime(record.createdMs),
@@ -99,16 +101,16 @@ export function taskMessage(record: JobBrief | JobRecord, tenant: string) {
 }
 
 /** Returns a task's result in codeQ's format, or undefined if the job has not finished. */
-export function resultOf(record: JobRecord) {
+export function resultOf(record: QueriedJob) {
   if (!isEnded(record.state)) return undefined;
   const endedMs = record.completedMs || record.cancelledMs || record.failedMs;
   const ofWorker = record.state === JobState.completed ? decoder.decode(record.result) : undefined;
   return {
     taskId: taskIdOf(record.id),
     status: record.state === JobState.completed ? "COMPLETED" : "FAILED",
-    resultJson: ofWorker ?? record.codeqResultJson,
+    resultJson: ofWorker ?? (record.document.codeqResultJsonText || undefined),
     error: errorOf(record),
-    artifacts: record.artifacts,
+    artifacts: artifactsOf(record),
     completedAt: isoTime(endedMs),
   };
 }

@@ -1,7 +1,7 @@
 // Implements codeQ's request-response API for producers and workers.
 
 import type { DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import type { JobBrief, JobRecord } from "@corvo/engine";
+import type { QueriedJob } from "@corvo/engine";
 import { type CreateTaskRequest, TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import { parseJobId } from "@corvo/protocol";
 import { type Call, type Route, RpcError, rejected } from "@corvo/transport";
@@ -34,7 +34,7 @@ export function taskRoutes(deps: CodeqDeps): Route[] {
   const claims = new TaskClaims(deps);
   const holder = new TaskHolder(deps);
   const { method } = TaskService;
-  const one = async (call: Call, id: string, missing: string): Promise<JobRecord> => {
+  const one = async (call: Call, id: string, missing: string): Promise<QueriedJob> => {
     const job = await findWholeJob(deps, call, jobIdOf(id));
     if (job === undefined) throw rejected("NOT_FOUND", missing);
     return job;
@@ -119,7 +119,7 @@ export function taskRoutes(deps: CodeqDeps): Route[] {
   ];
 }
 
-function taskOf(call: Call, job: JobBrief | JobRecord): ReturnType<typeof taskMessage> {
+function taskOf(call: Call, job: QueriedJob): ReturnType<typeof taskMessage> {
   return taskMessage(job, codeqCaller(call).tenant);
 }
 

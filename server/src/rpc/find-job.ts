@@ -1,5 +1,5 @@
 // Finds a job by its ID. Unfinished jobs are in the engine's memory, and finished jobs are in the archive on disk.
-import type { JobRecord, ParsedId, Reads, ValueRange } from "@corvo/engine";
+import type { ParsedId, QueriedJob, Reads, ValueRange } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
 import { JobDamaged } from "@corvo/replica";
 import type { ArchiveStore } from "@corvo/storage";
@@ -9,7 +9,7 @@ import { type Caller, callerOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
 
 /** Returns the job whose ID is `text`, or undefined if the job does not exist or the caller may not see it. */
-export function findJob(deps: RpcDeps, call: Call, text: string): Promise<JobRecord | undefined> {
+export function findJob(deps: RpcDeps, call: Call, text: string): Promise<QueriedJob | undefined> {
   return findJobOf(deps, () => callerOf(call), text);
 }
 
@@ -17,7 +17,7 @@ export function findJob(deps: RpcDeps, call: Call, text: string): Promise<JobRec
  * Finds a job like `findJob` does, and also preloads its large values from disk. Use this function if you are going to
  * read the job's payload, checkpoint, result or backtraces.
  */
-export function findWholeJob(deps: RpcDeps, call: Call, text: string): Promise<JobRecord | undefined> {
+export function findWholeJob(deps: RpcDeps, call: Call, text: string): Promise<QueriedJob | undefined> {
   return withWarmValues(
     deps,
     () => findJob(deps, call, text),
@@ -47,7 +47,7 @@ export async function withWarmValues<T>(
  * Finds a job like `findJob` does, for code that has no `Call` object. The `caller` function returns the identity whose
  * access rights apply.
  */
-export function findJobOf(deps: RpcDeps, caller: () => Caller, text: string): Promise<JobRecord | undefined> {
+export function findJobOf(deps: RpcDeps, caller: () => Caller, text: string): Promise<QueriedJob | undefined> {
   return queryJob(deps, caller, text, wholeRecord);
 }
 
@@ -57,10 +57,10 @@ export function findJobOf(deps: RpcDeps, caller: () => Caller, text: string): Pr
  */
 interface JobQuery<T> {
   live(engine: Reads, id: ParsedId): T | undefined;
-  archived(engine: Reads, bytes: Uint8Array, record: JobRecord): T;
+  archived(engine: Reads, bytes: Uint8Array, record: QueriedJob): T;
 }
 
-const wholeRecord: JobQuery<JobRecord> = {
+const wholeRecord: JobQuery<QueriedJob> = {
   live: (engine, id) => engine.findLive(id),
   archived: (_engine, _bytes, record) => record,
 };

@@ -5,7 +5,7 @@
 import { type DescMessage, type DescMethodUnary, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { timestampMs } from "@bufbuild/protobuf/wkt";
 import type { HandlerContext } from "@connectrpc/connect";
-import { type JobRecord, jobStateNames } from "@corvo/engine";
+import { jobStateNames, type QueriedJob } from "@corvo/engine";
 import type { SeenJob } from "@corvo/gen/corvo/v1/job_pb.js";
 import { findVerb, quoted } from "@corvo/protocol";
 import { type Call, rejected } from "@corvo/transport";
@@ -18,14 +18,15 @@ import type { RpcDeps } from "./deps.js";
 import { findJob } from "./find-job.js";
 
 /** Says how a job differs from what was seen, or returns undefined if it does not. */
-export function changeSince(seen: SeenJob, job: JobRecord): string | undefined {
+export function changeSince(seen: SeenJob, job: QueriedJob): string | undefined {
   const state = jobStateNames[job.state];
   if (seen.state !== "" && seen.state !== state) return `it is ${state} instead of ${seen.state}`;
   if (seen.queue !== "" && seen.queue !== job.queue) return `it has moved to the queue ${quoted(job.queue)}`;
   const hasOtherStart = seen.startedAt !== undefined && timestampMs(seen.startedAt) !== job.startedMs;
   if (hasOtherStart || (seen.attempt ?? job.attempt) !== job.attempt) return "it has run again in the meantime";
   if (seen.holdId !== "" && seen.holdId !== job.holds[0]?.id) return "it has another hold";
-  if ((seen.undoneCount ?? job.undoneCount) !== job.undoneCount) return "its rollback has gone on";
+  const { undoneCount } = job.document;
+  if ((seen.undoneCount ?? undoneCount) !== undoneCount) return "its rollback has gone on";
   return undefined;
 }
 

@@ -9,6 +9,7 @@ import { printEncoder } from "./encoder.mjs";
 import { printOptionMasks } from "./option-masks.ts";
 import { withReaders } from "./read-messages.ts";
 import { printReader } from "./reader.mjs";
+import { printShownOptions } from "./shown-options.ts";
 
 const runtimePath = "corvo/fast/runtime";
 
@@ -21,6 +22,7 @@ function generateTs(schema) {
   runtime.print(`// @generated from tools/protogen/fast/runtime.ts. Do not edit.`);
   runtime.print(readFileSync(new URL("./runtime.ts", import.meta.url), "utf8").trimEnd());
   printOptionMasks(schema);
+  printShownOptions(schema);
 
   const readMessages = withReaders(messages);
   const files = new Map();

@@ -1,11 +1,7 @@
 // Running one command: its bytes, the dispatch to its handler, the work that it may do, and dry runs.
 
 import { putText, WireError, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import {
-  AttachedValueReader,
-  FinishedJobCommandReader,
-  FinishedJobFactReader,
-} from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { FinishedJobCommandReader, type FinishedJobFactReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { commandFlags, limits, type Refusal, refuse, type Verb } from "@corvo/protocol";
 import {
   entryWorkOfEvent,
@@ -16,14 +12,12 @@ import {
   writtenBytesMax,
 } from "./limits.js";
 import type { State } from "./state.js";
-import { sameBytes } from "./tables/hash-index.js";
+import { equalBytes } from "./tables/bytes.js";
 import { ensure } from "./tables/invariant.js";
 import { isReference } from "./tables/value-reference.js";
 import { tenantOf } from "./tenant.js";
 
 const wrapped = new FinishedJobCommandReader();
-const fact = new FinishedJobFactReader();
-const attached = new AttachedValueReader();
 
 /** A value that the leader has read for a command. */
 export interface AttachedValue {
@@ -51,8 +45,8 @@ export class Command {
   /** The position of that record in the archive. */
   segment = 0;
   offset = 0;
-  /** Maps the sequence number of each looked-up dependency to its index in the command. It is built on first use. */
-  private facts: Map<number, number> | undefined;
+  /** Maps the sequence number of each looked-up dependency to what the leader found. It is built on first use. */
+  private facts: Map<number, FinishedJobFactReader> | undefined;
 
   set(verb: Verb, flags: number, buf: Uint8Array, start: number, end: number): this {
     this.verb = verb;
@@ -73,19 +67,11 @@ export class Command {
     return this;
   }
 
-  /**
-   * Returns what the leader found in the archive about a dependency, if it looked. The result is valid until the next
-   * call.
-   */
+  /** Returns what the leader found in the archive about a dependency, if it looked. */
   fact(seq: number): FinishedJobFactReader | undefined {
     if (!this.isLookedUp) return undefined;
-    if (this.facts === undefined) {
-      this.facts = new Map();
-      for (let i = 0; i < wrapped.othersCount; i++)
-        this.facts.set(fact.read(this.buf, wrapped.othersStart[i], wrapped.othersEnd[i]).seq, i);
-    }
-    const i = this.facts.get(seq);
-    return i === undefined ? undefined : fact.read(this.buf, wrapped.othersStart[i], wrapped.othersEnd[i]);
+    this.facts ??= new Map(wrapped.others.map((fact) => [fact.seq, fact]));
+    return this.facts.get(seq);
   }
 
   /** Whether the leader has attached values to the command. */
@@ -96,12 +82,8 @@ export class Command {
   /** Returns the text of a stored field, or undefined if it is a value that the leader has not attached. */
   resolve(stored: Uint8Array): Uint8Array | undefined {
     if (!isReference(stored)) return stored;
-    for (let i = 0; this.isLookedUp && i < wrapped.valuesCount; i++) {
-      const value = attached.read(this.buf, wrapped.valuesStart[i], wrapped.valuesEnd[i]);
-      if (sameBytes(stored, 0, stored.length, this.buf, value.referenceStart, value.referenceEnd))
-        return this.buf.subarray(value.contentStart, value.contentEnd);
-    }
-    return undefined;
+    if (!this.isLookedUp) return undefined;
+    return wrapped.values.find(({ referenceBytes }) => equalBytes(stored, referenceBytes))?.contentBytes;
   }
 
   get body(): Uint8Array {

@@ -14,83 +14,55 @@ import {
 } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   encodeJobDocument,
+  type JobDocumentInit,
   JobDocumentReader,
   JobDocumentTag,
-  JobFailureReader,
+  type JobFailureReader,
   JobFailureTag,
 } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
+import type { AckRequestReader, ReleaseRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, limits, type Refusal, refuse } from "@corvo/protocol";
 import type { Acknowledgement } from "./hooks.js";
-import { checkpointOf } from "./job-view.js";
+import { checkpointOf, emptyDocument } from "./job-view.js";
 import { failureBytesKeptMax, valueBytesMin } from "./limits.js";
 import { countJobMemory, hasRoomForData, smallTextBytes, textRefusal } from "./memory.js";
 import type { State } from "./state.js";
 import { TextKind } from "./tables/arena.js";
-import { cutText, noBytes, replaceField } from "./tables/bytes.js";
-import { isReference, parseReference } from "./tables/value-reference.js";
+import { fieldEnd, noBytes, replaceField, truncateText, varintAt } from "./tables/bytes.js";
+import { valueLength } from "./tables/value-reference.js";
 import type { Worker } from "./tables/workers.js";
 import { inlineBytes, needsValue, referencesOfTexts, releaseUnused, resemblesReference, storeValue } from "./values.js";
 
-/** The small fields of `JobDocument`, which documents them. */
-export type JobFacts = ReturnType<typeof factsIn>;
+/** The fields that `DocumentEdit` changes in other ways. Their numbers come before those of the facts. */
+type Texts = "checkpointJson" | "progressJson" | "resultJson" | "artifacts" | "codeqError" | "codeqResultJson";
+type FactName = Exclude<keyof JobDocumentInit, Texts | "failures" | "failuresTotal">;
 
-/** Reads the facts of a document. To store changes, assign the result to `DocumentEdit.facts`. */
-export function factsIn(d: JobDocumentReader) {
-  const copy = (bytes: Uint8Array): Uint8Array => (bytes.length === 0 ? noBytes : bytes.slice());
-  return {
-    iteration: d.iteration,
-    agentCostNanos: d.agentCostNanos,
-    costNanos: d.costNanos,
-    attemptsBefore: d.attemptsBefore,
-    iterationsKept: d.iterationsKept,
-    iterationsTotal: d.iterationsTotal,
-    iterationBytes: d.iterationBytes,
-    revisionNote: copy(d.revisionNoteBytes),
-    revisions: d.revisions,
-    leaseLost: d.leaseLost,
-    releases: d.releases,
-    releaseReason: copy(d.releaseReasonBytes),
-    cancelCause: d.cancelCause,
-    resultError: copy(d.resultErrorBytes),
-    holds: copy(d.holdsBytes),
-    holdsTotal: d.holdsTotal,
-    holdsIndex: d.holdsIndex,
-    approvedStep: copy(d.approvedStepBytes),
-    approvedNanos: d.approvedNanos,
-    lineage: copy(d.lineageBytes),
-    exceededLimits: copy(d.exceededLimitsBytes),
-    parentStep: copy(d.parentStepBytes),
-    detached: d.detached,
-    totals: copy(d.totalsBytes),
-    ending: d.ending,
-    undoCount: d.undoCount,
-    undoneCount: d.undoneCount,
-    pointOfNoReturn: copy(d.pointOfNoReturnBytes),
-    undoing: copy(d.undoingBytes),
-    undoingResultJson: copy(d.undoingResultJsonBytes),
-    retriedAs: copy(d.retriedAsBytes),
-    jobsCommitted: d.jobsCommitted,
-  };
-}
+/** New values for some of the small fields of `JobDocument`, which documents them. */
+export type JobFacts = { [Name in FactName]?: Exclude<JobDocumentInit[Name], bigint> };
 
 /** Works like `s.job(row).document` with a shared reader, so the result is valid only until the next call. */
 export function readDocument({ jobs, arena }: State, row: number): JobDocumentReader {
   const address = jobs.document(row);
-  if (address === 0) return reader.read(noBytes);
+  if (address === 0) return emptyDocument;
   const start = arena.start(address);
   return reader.read(arena.memory(address), start, start + arena.length(address));
 }
 
-export function readFacts(s: State, row: number): JobFacts {
-  return factsIn(readDocument(s, row));
-}
-
-export function updateFacts(s: State, row: number, changes: Partial<JobFacts>): void {
-  const change = new DocumentEdit();
-  change.facts = { ...readFacts(s, row), ...changes };
+/** Stores new facts. If `pending` is an edit that changes facts anyway, they wait for it, which saves a rewrite. */
+export function updateFacts(s: State, row: number, facts: JobFacts, pending?: DocumentEdit): void {
+  const change = pending?.facts === undefined ? new DocumentEdit() : pending;
+  change.setFacts(facts);
+  if (change === pending) return;
   s.jobs.touch(row);
   changeDocument(s, row, change);
+}
+
+/** Returns what a job has cost, including what an edit is about to add. */
+export function costsOf(s: State, row: number, pending: DocumentEdit | undefined) {
+  const stored = readDocument(s, row);
+  const { costNanos = stored.costNanos, agentCostNanos = stored.agentCostNanos } = pending?.facts ?? {};
+  return { costNanos, agentCostNanos };
 }
 
 /** Returns a copy of the job's latest checkpoint as it is stored. It may be empty, or a reference. */
@@ -100,47 +72,27 @@ export function storedCheckpoint(s: State, row: number): Uint8Array {
 
 const emptyObject = new Uint8Array([0x7b, 0x7d]);
 const reader = new JobDocumentReader();
-const failure = new JobFailureReader();
 const scratch = new Writer(4096);
+const newFacts = new Writer(256);
 
-/** The byte ranges of what a request reports only about a finished job: its artifacts, and codeQ's error and result. */
-export interface FinalReport {
-  artifactsCount: number;
-  artifactsStart: ArrayLike<number>;
-  artifactsEnd: ArrayLike<number>;
-  codeqErrorStart?: number;
-  codeqErrorEnd?: number;
-  codeqResultJsonStart?: number;
-  codeqResultJsonEnd?: number;
-}
+/** What a request reports only about a finished job: its artifacts, and codeQ's error and result. */
+type FinalReport = Partial<
+  Pick<ReleaseRequestReader, `artifacts${"Count" | "Bytes"}` | `codeq${"Error" | "ResultJson"}${"End" | "Bytes"}`>
+>;
 
-/** The byte ranges of an ack, with which the lifecycle stores it without copying. */
-export interface AckRanges extends Acknowledgement, Partial<FinalReport> {
-  buf: Uint8Array;
-  resultJsonStart: number;
-  resultJsonEnd: number;
-  resultErrorStart: number;
-  resultErrorEnd: number;
-  checkpointJsonStart: number;
-  checkpointJsonEnd: number;
-  agentStatusStart: number;
-  agentStatusEnd: number;
-  stepStatusStart?: number;
-  stepStatusEnd?: number;
-}
+/** The request with which a worker completes a job. Only an `AckRequest` has all of the optional fields. */
+export type AckFields = Acknowledgement &
+  FinalReport &
+  Pick<
+    AckRequestReader,
+    "hasResultJson" | "hasResultError" | "resultErrorBytes" | "hasCheckpointJson" | "hasAgentStatus"
+  > & { stepStatusBytes?: Uint8Array };
 
-/**
- * The changes that a command makes to a job's document. The ranges refer to `source`, and a range whose end is 0 leaves
- * the stored value unchanged. The shared instance `edit` is reused, so call `clear()` before you fill it in.
- */
+/** The changes that a command makes to a job's document. A text that is undefined leaves the stored one unchanged. */
 export class DocumentEdit {
-  source: Uint8Array = noBytes;
-  checkpointStart = 0;
-  checkpointEnd = 0;
-  progressStart = 0;
-  progressEnd = 0;
-  resultStart = 0;
-  resultEnd = 0;
+  checkpoint: Uint8Array | undefined;
+  result: Uint8Array | undefined;
+  progress: Uint8Array | undefined;
   /** What `storeValue` has returned for the new checkpoint and result, if a feature has stored them already. */
   storedCheckpoint: Uint8Array | undefined;
   storedResult: Uint8Array | undefined;
@@ -150,10 +102,10 @@ export class DocumentEdit {
   resultObject = false;
   /** Set this only for a job that is finishing. If the job runs again, its next edit drops the report. */
   report: FinalReport | undefined;
-  /** New facts for the job. If they are undefined, the stored facts are kept. */
+  /** The facts that change. See `setFacts`. */
   facts: JobFacts | undefined;
   /** The ack that causes this edit, if any. It is not stored, but passed on to the hook `jobEnded`. */
-  ack: AckRanges | undefined;
+  ack: AckFields | undefined;
   /** The `FailureReason` of a job that is dying, or 0. It is not stored either. */
   reason = 0;
   /** Whether to record a failure, which the following fields describe. */
@@ -164,63 +116,47 @@ export class DocumentEdit {
   failuresKeptMax: number = limits.failuresKeptMax;
   kind = FailureKind.HANDLER;
   attempt = 0;
-  errorStart = 0;
-  errorEnd = 0;
-  backtraceStart = 0;
-  backtraceEnd = 0;
+  /** The error that the worker has sent. */
+  reportedError: Uint8Array = noBytes;
+  backtrace: Uint8Array | undefined;
   errorType: Uint8Array | undefined;
   /** The step whose failure has ended the handler. Engine level 1 has none. */
   step: Uint8Array | undefined;
-  /** An error message that the server wrote. It takes precedence over `errorStart` and `errorEnd`. */
+  /** An error message that the server wrote. It takes precedence over `reportedError`. */
   error: Uint8Array | undefined;
   atMs = 0;
   /** The worker that ran the failed attempt, if there was one. */
   worker: Worker | undefined;
   startedMs = 0;
 
-  clear(source: Uint8Array): this {
-    this.source = source;
-    this.checkpointEnd = this.progressEnd = this.resultEnd = 0;
-    this.dropsCheckpoint = this.dropsFailure = this.resultObject = this.failure = false;
-    this.errorStart = this.errorEnd = this.backtraceStart = this.backtraceEnd = 0;
-    this.error = this.errorType = this.step = this.worker = undefined;
-    this.startedMs = this.reason = 0;
-    this.kind = FailureKind.HANDLER;
-    this.failuresKeptMax = limits.failuresKeptMax;
-    this.storedCheckpoint = this.storedResult = undefined;
-    this.facts = this.report = this.ack = undefined;
-    return this;
-  }
-
-  /** The checkpoint that this edit stores, if any. */
-  get newCheckpoint(): Uint8Array | undefined {
-    return this.checkpointEnd === 0 ? undefined : this.source.subarray(this.checkpointStart, this.checkpointEnd);
-  }
-
-  /** The result that this edit stores, if the request has one. */
-  get newResult(): Uint8Array | undefined {
-    return this.resultEnd === 0 ? undefined : this.source.subarray(this.resultStart, this.resultEnd);
-  }
-
   /** The error of the failure, whether the server or a worker wrote it. */
   get errorBytes(): Uint8Array {
-    return this.error ?? this.source.subarray(this.errorStart, this.errorEnd);
+    return this.error ?? this.reportedError;
+  }
+
+  /** Adds to the facts that change, and returns all of them. The others keep their stored values. */
+  setFacts<Facts extends JobFacts>(facts: Facts): Facts {
+    return Object.assign((this.facts ??= {}), facts);
   }
 
   dropResult(): void {
-    this.resultEnd = 0;
+    this.result = undefined;
     this.resultObject = false;
   }
 
   /** Whether this edit changes anything. */
   get any(): boolean {
-    const texts = this.checkpointEnd !== 0 || this.progressEnd !== 0 || this.resultEnd !== 0 || this.resultObject;
-    const drops = this.dropsCheckpoint || this.dropsFailure;
-    return texts || drops || this.failure || this.facts !== undefined || this.report !== undefined;
+    const values = this.checkpoint ?? this.result ?? this.progress ?? this.facts ?? this.report;
+    return values !== undefined || this.resultObject || this.failure || this.dropsCheckpoint || this.dropsFailure;
   }
 }
 
-export const edit = new DocumentEdit();
+/** Returns an edit that stores the checkpoint of a request, even if that is present but empty. */
+export function editWithCheckpoint(request: { checkpointJsonEnd: number; checkpointJsonBytes: Uint8Array }) {
+  const change = new DocumentEdit();
+  if (request.checkpointJsonEnd !== 0) change.checkpoint = request.checkpointJsonBytes;
+  return change;
+}
 
 /**
  * Says where a document goes. A finished job's record is on disk anyway, so its new texts stay inline however large they
@@ -236,30 +172,9 @@ export function writeDocument(
   change: DocumentEdit | undefined,
   to: Destination,
 ): void {
-  const address = s.jobs.document(row);
-  if (address === 0) {
-    if (change?.any) writeNew(w, s, row, change, to);
-    return;
-  }
-  const memory = s.arena.memory(address);
-  const start = s.arena.start(address);
-  const end = start + s.arena.length(address);
-  if (change?.any) writeEdited(w, s, row, reader.read(memory, start, end), change, to);
-  else putRaw(w, memory, start, end);
-}
-
-function writeNew(w: Writer, s: State, row: number, change: DocumentEdit, to: Destination): void {
-  const { source } = change;
-  if (change.checkpointEnd !== 0) writeCheckpoint(w, s, row, change, to);
-  if (change.progressEnd !== 0)
-    putRange(w, JobDocumentTag.progressJson, source, change.progressStart, change.progressEnd);
-  writeResult(w, s, row, change, to);
-  if (change.failure) {
-    writeFailure(w, s, row, change, to);
-    putUint32(w, JobDocumentTag.failuresTotal, 1);
-  }
-  if (change.report !== undefined) writeReport(w, source, change.report);
-  if (change.facts !== undefined) encodeJobDocument(w, change.facts);
+  const stored = readDocument(s, row);
+  if (change?.any) writeEdited(w, s, row, stored, change, to);
+  else putRaw(w, stored.buf, stored.start, stored.end);
 }
 
 /** Writes the document `d` with the changes applied. `d` can also be from the archive, with large texts inline. */
@@ -271,111 +186,77 @@ export function writeEdited(
   change: DocumentEdit,
   to: Destination,
 ): void {
-  const old = d.buf;
-  const { source } = change;
-  if (change.checkpointEnd !== 0) writeCheckpoint(w, s, row, change, to);
+  const Tag = JobDocumentTag;
+  if (change.checkpoint !== undefined)
+    putBytes(w, Tag.checkpointJson, change.storedCheckpoint ?? storeNew(s, row, change.checkpoint, to));
   else if (d.checkpointJsonEnd !== 0 && !change.dropsCheckpoint)
-    putOldText(w, JobDocumentTag.checkpointJson, s, row, old, d.checkpointJsonStart, d.checkpointJsonEnd, to);
-  if (change.progressEnd !== 0)
-    putRange(w, JobDocumentTag.progressJson, source, change.progressStart, change.progressEnd);
-  else if (d.progressJsonEnd !== 0)
-    putRange(w, JobDocumentTag.progressJson, old, d.progressJsonStart, d.progressJsonEnd);
-  if (change.resultEnd !== 0 || change.resultObject) writeResult(w, s, row, change, to);
-  else if (d.resultJsonEnd !== 0 && !change.facts?.resultError.length)
-    putOldText(w, JobDocumentTag.resultJson, s, row, old, d.resultJsonStart, d.resultJsonEnd, to);
-  for (let i = firstKept(d, change); i < d.failuresCount - Number(change.dropsFailure); i++)
-    putOldFailure(w, s, row, old, d.failuresStart[i], d.failuresEnd[i], to);
+    putBytes(w, Tag.checkpointJson, storeOld(s, row, d.checkpointJsonBytes, to));
+
+  if (change.progress !== undefined) putBytes(w, Tag.progressJson, change.progress);
+  else if (d.progressJsonEnd !== 0) putBytes(w, Tag.progressJson, d.progressJsonBytes);
+
+  const hasResultError = change.facts !== undefined && (change.facts.resultError ?? d.resultErrorBytes).length > 0;
+  if (change.result !== undefined || change.resultObject)
+    putBytes(w, Tag.resultJson, change.storedResult ?? storeNew(s, row, change.result ?? emptyObject, to));
+  else if (d.resultJsonEnd !== 0 && !hasResultError)
+    putBytes(w, Tag.resultJson, storeOld(s, row, d.resultJsonBytes, to));
+
+  if (d.failuresCount > 0)
+    for (const failure of keptFailures(d, change)) putBytes(w, Tag.failures, storeOldFailure(s, row, failure, to));
   if (change.failure) writeFailure(w, s, row, change, to);
   const total = d.failuresTotal + Number(change.failure) - Number(change.dropsFailure);
-  if (total > 0) putUint32(w, JobDocumentTag.failuresTotal, total);
-  if (change.report !== undefined) writeReport(w, source, change.report);
-  encodeJobDocument(w, change.facts ?? factsIn(d));
+  if (total > 0) putUint32(w, Tag.failuresTotal, total);
+
+  if (change.report !== undefined) writeReport(w, change.report);
+  if (d.encodedLength > 0 || change.facts !== undefined) writeFacts(w, d, change.facts ?? {});
 }
 
-/** Writes a field with a text from a request, or with a reference to it. */
-function putNewText(
-  w: Writer,
-  tag: number,
-  s: State,
-  row: number,
-  buf: Uint8Array,
-  start: number,
-  end: number,
-  to: Destination,
-): void {
-  const isValue = to === "memory" ? needsValue(buf, start, end) : resemblesReference(buf, start, end);
-  if (isValue) putBytes(w, tag, storeValue(s, row, buf, start, end));
-  else putRange(w, tag, buf, start, end);
+/** Merges the changed facts into the stored ones. Both are in the order of their numbers, and so is the result. */
+function writeFacts(w: Writer, { buf, start, end }: JobDocumentReader, facts: JobFacts): void {
+  encodeJobDocument(newFacts.reset(), facts);
+  const replaced: number[] = Object.keys(facts).map((name) => JobDocumentTag[name as FactName]);
+  let written = 0;
+  for (let at = start, next = 0; at < end; at = next) {
+    next = fieldEnd(buf, at, end);
+    const tag = varintAt(buf, at);
+    if (tag < JobDocumentTag.iteration || replaced.includes(tag)) continue;
+    const from = written;
+    while (written < newFacts.pos && varintAt(newFacts.buf, written) < tag)
+      written = fieldEnd(newFacts.buf, written, newFacts.pos);
+    putRaw(w, newFacts.buf, from, written);
+    putRaw(w, buf, at, next);
+  }
+  putRaw(w, newFacts.buf, written, newFacts.pos);
 }
 
-/** Copies a stored field, which may hold a reference. A large text of a job that returns to memory becomes a value. */
-function putOldText(
-  w: Writer,
-  tag: number,
-  s: State,
-  row: number,
-  buf: Uint8Array,
-  start: number,
-  end: number,
-  to: Destination,
-): void {
-  if (end - start < valueBytesMin) putRange(w, tag, buf, start, end);
-  else putNewText(w, tag, s, row, buf, start, end, to);
+/** Returns what a field holds for a text from a request: the text, or a reference to it. */
+function storeNew(s: State, row: number, text: Uint8Array, to: Destination): Uint8Array {
+  const isValue = to === "memory" ? needsValue(text) : resemblesReference(text);
+  return isValue ? storeValue(s, row, text) : text;
 }
 
-function putOldFailure(
-  w: Writer,
-  s: State,
-  row: number,
-  buf: Uint8Array,
-  start: number,
-  end: number,
-  to: Destination,
-): void {
-  const f = to === "memory" && end - start >= valueBytesMin ? failure.read(buf, start, end) : undefined;
-  if (f === undefined || f.backtraceEnd - f.backtraceStart < valueBytesMin)
-    return putRange(w, JobDocumentTag.failures, buf, start, end);
-  const reference = storeValue(s, row, buf, f.backtraceStart, f.backtraceEnd);
-  putBytes(w, JobDocumentTag.failures, replaceField(buf.subarray(start, end), JobFailureTag.backtrace, reference));
+/** Does the same for a stored field, which may hold a reference. A large text of a job that returns to memory becomes a value. */
+function storeOld(s: State, row: number, stored: Uint8Array, to: Destination): Uint8Array {
+  return stored.length < valueBytesMin ? stored : storeNew(s, row, stored, to);
 }
 
-function writeCheckpoint(w: Writer, s: State, row: number, change: DocumentEdit, to: Destination): void {
-  if (change.storedCheckpoint !== undefined) putBytes(w, JobDocumentTag.checkpointJson, change.storedCheckpoint);
-  else
-    putNewText(
-      w,
-      JobDocumentTag.checkpointJson,
-      s,
-      row,
-      change.source,
-      change.checkpointStart,
-      change.checkpointEnd,
-      to,
-    );
+function storeOldFailure(s: State, row: number, failure: JobFailureReader, to: Destination): Uint8Array {
+  const { encoded, backtraceBytes } = failure;
+  if (to !== "memory" || backtraceBytes.length < valueBytesMin) return encoded;
+  return replaceField(encoded, JobFailureTag.backtrace, storeValue(s, row, backtraceBytes));
 }
 
-function writeResult(w: Writer, s: State, row: number, change: DocumentEdit, to: Destination): void {
-  if (change.storedResult !== undefined) putBytes(w, JobDocumentTag.resultJson, change.storedResult);
-  else if (change.resultEnd !== 0)
-    putNewText(w, JobDocumentTag.resultJson, s, row, change.source, change.resultStart, change.resultEnd, to);
-  else if (change.resultObject) putBytes(w, JobDocumentTag.resultJson, emptyObject);
-}
-
-function writeReport(w: Writer, source: Uint8Array, r: FinalReport): void {
-  for (let i = 0; i < r.artifactsCount; i++)
-    putRange(w, JobDocumentTag.artifacts, source, r.artifactsStart[i], r.artifactsEnd[i]);
-  if (r.codeqErrorEnd) putRange(w, JobDocumentTag.codeqError, source, r.codeqErrorStart!, r.codeqErrorEnd);
-  if (r.codeqResultJsonEnd)
-    putRange(w, JobDocumentTag.codeqResultJson, source, r.codeqResultJsonStart!, r.codeqResultJsonEnd);
+function writeReport(w: Writer, r: FinalReport): void {
+  for (const artifact of r.artifactsBytes ?? []) putBytes(w, JobDocumentTag.artifacts, artifact);
+  if (r.codeqErrorEnd) putBytes(w, JobDocumentTag.codeqError, r.codeqErrorBytes!);
+  if (r.codeqResultJsonEnd) putBytes(w, JobDocumentTag.codeqResultJson, r.codeqResultJsonBytes!);
 }
 
 function writeFailure(w: Writer, s: State, row: number, change: DocumentEdit, to: Destination): void {
   const at = beginMessage(w, JobDocumentTag.failures, 64);
   putUint32(w, JobFailureTag.attempt, change.attempt);
-  if (change.error !== undefined) putBytes(w, JobFailureTag.error, change.error);
-  else putRange(w, JobFailureTag.error, change.source, change.errorStart, change.errorEnd);
-  if (change.backtraceEnd !== 0)
-    putNewText(w, JobFailureTag.backtrace, s, row, change.source, change.backtraceStart, change.backtraceEnd, to);
+  putBytes(w, JobFailureTag.error, change.errorBytes);
+  if (change.backtrace !== undefined) putBytes(w, JobFailureTag.backtrace, storeNew(s, row, change.backtrace, to));
   if (change.errorType?.length) putBytes(w, JobFailureTag.errorType, change.errorType);
   if (change.step?.length) putBytes(w, JobFailureTag.step, change.step);
   putUint64(w, JobFailureTag.atMs, change.atMs);
@@ -387,22 +268,18 @@ function writeFailure(w: Writer, s: State, row: number, change: DocumentEdit, to
   endMessage(w, at);
 }
 
-/** Returns the index of the oldest failure that fits within `failuresKeptMax` and `failureBytesKeptMax`. */
-function firstKept(d: JobDocumentReader, change: DocumentEdit): number {
-  if (!change.failure) return 0;
-  let first = Math.max(0, d.failuresCount + 1 - change.failuresKeptMax);
-  let bytes = change.errorEnd - change.errorStart + change.backtraceEnd - change.backtraceStart;
-  for (let i = first; i < d.failuresCount; i++) bytes += failureBytes(d, i);
-  for (; first < d.failuresCount && bytes > failureBytesKeptMax; first++) bytes -= failureBytes(d, first);
-  return first;
-}
-
-/** Returns the size of a stored failure, including a backtrace that is a value. */
-function failureBytes(d: JobDocumentReader, i: number): number {
-  const { buf, start, end, backtraceStart, backtraceEnd } = failure.read(d.buf, d.failuresStart[i], d.failuresEnd[i]);
-  return (
-    end - start + (isReference(buf, backtraceStart, backtraceEnd) ? parseReference(buf, backtraceStart).length : 0)
-  );
+/** Returns the stored failures that stay. With a new one, they must fit within `failuresKeptMax` and `failureBytesKeptMax`. */
+function keptFailures(d: JobDocumentReader, change: DocumentEdit): JobFailureReader[] {
+  const { failures } = d;
+  let first = 0;
+  if (change.failure) {
+    const sizes = failures.map((failure) => failure.encodedLength + valueLength(failure.backtraceBytes));
+    first = Math.max(0, failures.length + 1 - change.failuresKeptMax);
+    let bytes = change.reportedError.length + (change.backtrace?.length ?? 0);
+    for (const size of sizes.slice(first)) bytes += size;
+    while (first < failures.length && bytes > failureBytesKeptMax) bytes -= sizes[first++];
+  }
+  return failures.slice(first, failures.length - Number(change.dropsFailure));
 }
 
 /** Applies changes to the document of an unfinished job. The caller must have called `touch` on the row. */
@@ -428,9 +305,8 @@ function replaceDocument(s: State, row: number, w: Writer): void {
 /** When memory is low, truncates a new failure and drops the job's earlier failures. */
 export function shortenFailure(s: State, row: number, change: DocumentEdit): void {
   if (hasRoomForData(s, s.queues.of(s.jobs.queue(row)).namespace)) return;
-  const { source } = change;
-  change.errorEnd = cutText(source, change.errorStart, change.errorEnd, smallTextBytes);
-  change.backtraceEnd = cutText(source, change.backtraceStart, change.backtraceEnd, smallTextBytes);
+  change.reportedError = truncateText(change.reportedError, smallTextBytes);
+  change.backtrace &&= truncateText(change.backtrace, smallTextBytes);
   change.failuresKeptMax = 1;
 }
 
@@ -447,12 +323,11 @@ export function growthRefusal(
   bytes: number,
 ): Refusal | undefined {
   if (s.freeBytes === Infinity && !isLowOnDisk(s)) return undefined;
-  const d = readDocument(s, row);
-  const [start, end] = [d[`${field}JsonStart`], d[`${field}JsonEnd`]];
+  const stored = readDocument(s, row)[`${field}JsonBytes`];
   const inMemory = field === "progress" ? bytes : inlineBytes(bytes);
-  const onDiskBefore = isReference(d.buf, start, end) ? parseReference(d.buf, start).length : 0;
-  if (inMemory < bytes && bytes > onDiskBefore && isLowOnDisk(s)) return diskShareRefusal(s, row, `${field}_json`);
-  return textRefusal(s, row, `${field}_json`, inMemory, end - start);
+  if (inMemory < bytes && bytes > valueLength(stored) && isLowOnDisk(s))
+    return diskShareRefusal(s, row, `${field}_json`);
+  return textRefusal(s, row, `${field}_json`, inMemory, stored.length);
 }
 
 /** Returns an error if a new text of this size would be stored on a disk on which its namespace has no room. */

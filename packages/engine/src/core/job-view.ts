@@ -35,7 +35,7 @@ export interface JobView {
 }
 
 /** Most jobs never get a document, so they share this one. */
-const emptyDocument = new JobDocumentReader().read(noBytes);
+export const emptyDocument = new JobDocumentReader().read(noBytes);
 
 /** An unfinished job. The view is valid until the job finishes or is deleted. */
 export class LiveJob implements JobView {

@@ -5,7 +5,6 @@ import { formatJobId } from "@corvo/protocol";
 import type { JobRef } from "./hooks.js";
 import type { State } from "./state.js";
 import type { ArchivePlace } from "./tables/archive.js";
-import { noBytes } from "./tables/bytes.js";
 import { isReference, parseReference } from "./tables/value-reference.js";
 
 /** A value as the archive identifies it. */
@@ -70,11 +69,6 @@ export function readValue(
 export class LazyValues {
   /** The values that the record's properties would read. */
   readonly ranges: ValueRange[] = [];
-  /**
-   * Decides what happens when you read a property, such as `payload`, whose value is damaged on disk. By default, the read
-   * throws. If this is true, it returns empty bytes, and the error message goes into the record's `unreadable` field.
-   */
-  toleratesDamage = false;
 
   constructor(
     private readonly s: State,
@@ -86,17 +80,20 @@ export class LazyValues {
     if (!isReference(stored)) return;
     this.ranges.push(rangeOf(stored));
     let text: T | undefined;
-    const get = (): T => (text ??= convert(this.read(record, field, stored)));
+    const get = (): T => (text ??= convert(this.read(field, stored)));
     Object.defineProperty(record, field, { get, enumerable: true, configurable: true });
   }
 
-  private read(record: object, field: ValueField, reference: Uint8Array): Uint8Array {
+  private read(field: ValueField, reference: Uint8Array): Uint8Array {
     const bytes = readValue(this.s, this.job, field, reference);
-    if (!(bytes instanceof ValueUnreadable)) return bytes;
-    if (!this.toleratesDamage) throw this.s.options.values?.errorFor?.(bytes) ?? bytes;
-    Object.assign(record, { unreadable: bytes.message });
-    return noBytes;
+    if (bytes instanceof ValueUnreadable) throw queryError(this.s, bytes);
+    return bytes;
   }
+}
+
+/** Returns the error that a query throws for a value that it cannot read. */
+export function queryError(s: State, problem: ValueUnreadable): Error {
+  return s.options.values?.errorFor?.(problem) ?? problem;
 }
 
 /** Copies bytes. `slice` would not copy a `Buffer`. */

@@ -166,8 +166,8 @@ function findQueueUnchecked(s: State, tenant: Tenant, buf: Uint8Array, start: nu
 export function queueRefusal(
   s: State,
   buf: Uint8Array,
-  start: number,
-  end: number,
+  start = 0,
+  end = buf.length,
   field = "queue",
 ): Refusal | undefined {
   if (end === start) return refuse("REQUIRED", `${field} is required`, { field });

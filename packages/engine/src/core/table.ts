@@ -93,6 +93,12 @@ export class Row<D extends DescMessage = DescMessage> {
     this.entities.setText(this.at, bytes, 0, bytes.length);
   }
 
+  /** The encoded value in place. It is valid until the next change. */
+  get encoded(): Uint8Array {
+    const { entities, at } = this;
+    return entities.textMemory(at).subarray(entities.textStart(at), entities.textEnd(at));
+  }
+
   get byteLength(): number {
     return this.entities.textEnd(this.at) - this.entities.textStart(this.at);
   }

@@ -32,7 +32,7 @@ export function resemblesReference(buf: Uint8Array, start = 0, end = buf.length)
 }
 
 /** Reports whether a text from a request is stored as a value. */
-export function needsValue(buf: Uint8Array, start: number, end: number): boolean {
+export function needsValue(buf: Uint8Array, start = 0, end = buf.length): boolean {
   return end - start >= valueBytesMin || resemblesReference(buf, start, end);
 }
 

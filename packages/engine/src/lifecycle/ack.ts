@@ -1,6 +1,6 @@
 // Completes jobs that workers acknowledge, alone or in batches. A feature can reject an ack, or keep the job running.
 
-import { putBytes, putInt32, putPackedInt32, putRange, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { putBytes, putInt32, putPackedInt32, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   AckBatchItemReader,
   AckBatchRequestReader,
@@ -11,19 +11,12 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, isRefusal, limits, type Refusal, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, isWorkSpent, listTooLong } from "../core/command.js";
-import {
-  type AckRanges,
-  changeDocument,
-  type DocumentEdit,
-  edit,
-  type FinalReport,
-  updateFacts,
-} from "../core/document.js";
+import { type AckFields, changeDocument, DocumentEdit, updateFacts } from "../core/document.js";
 import { type Acknowledged, always } from "../core/hooks.js";
 import { noteBytesMax } from "../core/limits.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { cutText, noBytes, textOf } from "../core/tables/bytes.js";
+import { noBytes, truncateText } from "../core/tables/bytes.js";
 import { JobState } from "../core/tables/job-table.js";
 import { cancellingFlag } from "./cancellation.js";
 import { endJob, settledState } from "./finish.js";
@@ -58,14 +51,13 @@ const reader = new AckRequestReader();
 export function ack(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
   if (r.jobIdEnd === r.jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
-  const id = (): string => textOf(c.buf, r.jobIdStart, r.jobIdEnd);
   const row = findClaimedJob(s, c.buf, r.jobIdStart, r.jobIdEnd);
   if (row < 0 || s.jobs.state(row) !== JobState.active) endReportedLease(s, r);
   if (row === notFound || (row < 0 && c.isLookedUp && !c.hasRecord))
-    return rejectAsInvalid("NOT_FOUND", `job ${id()} not found`);
+    return rejectAsInvalid("NOT_FOUND", `job ${r.jobId} not found`);
   if (row < 0 || s.jobs.state(row) !== JobState.active)
-    return rejectAsInvalid("WRONG_STATE", `job ${id()} is not active`);
-  if (isStaleLease(s, row, r)) return staleFence(s, id(), r);
+    return rejectAsInvalid("WRONG_STATE", `job ${r.jobId} is not active`);
+  if (isStaleLease(s, row, r)) return staleFence(s, r.jobId, r);
   if (r.agentStatusEnd === r.agentStatusStart) {
     r.agentStatusStart = r.ackStatusStart;
     r.agentStatusEnd = r.ackStatusEnd;
@@ -138,25 +130,23 @@ const completed: Acknowledged = { outcome: AckOutcome.acked, holdReason: noBytes
 const postponed: Acknowledged = { outcome: AckOutcome.held, holdReason: noBytes, iteration: 0 };
 
 /** Applies the ack of an active job whose lease was checked. A rejected ack changes nothing. */
-export function acknowledge(s: State, row: number, r: AckRanges, flags: number): Acknowledged | Refusal {
+export function acknowledge(s: State, row: number, r: AckFields, flags: number): Acknowledged | Refusal {
   const { hooks } = s;
-  const mask = r.hasUsage || r.agentStatusEnd > r.agentStatusStart ? always : s.jobs.flags(row);
+  const mask = r.hasUsage || r.hasAgentStatus ? always : s.jobs.flags(row);
   const refusal = (mask === 0 ? undefined : hooks.admitAck.first(mask, s, row, r)) ?? applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
   const postpone = mask === 0 ? undefined : hooks.postponeAck.first(mask, s, row, r);
   if (postpone !== undefined) {
     // The handler will end again, so only what it has spent counts.
-    const spent = edit.clear(noBytes);
+    const spent = new DocumentEdit();
     hooks.recordAck.each(mask, s, row, r, spent);
     s.jobs.touch(row);
     changeDocument(s, row, spent);
     postpone();
     return postponed;
   }
-  if (r.resultErrorEnd > r.resultErrorStart && !s.jobs.hasFlag(row, cancellingFlag)) {
-    const end = cutText(r.buf, r.resultErrorStart, r.resultErrorEnd, noteBytesMax);
-    updateFacts(s, row, { resultError: r.buf.slice(r.resultErrorStart, end) });
-  }
+  if (r.hasResultError && !s.jobs.hasFlag(row, cancellingFlag))
+    updateFacts(s, row, { resultError: truncateText(r.resultErrorBytes, noteBytesMax) });
   const change = documentEdit(r, flags);
   if (mask !== 0) {
     hooks.recordAck.each(mask, s, row, r, change);
@@ -170,28 +160,22 @@ export function acknowledge(s: State, row: number, r: AckRanges, flags: number):
 }
 
 /** Collects the result, checkpoint and artifacts of an ack. A missing result becomes `{}` in RPC, but not in REST. */
-export function documentEdit(r: AckRanges, flags: number): DocumentEdit {
-  const change = edit.clear(r.buf);
+export function documentEdit(r: AckFields, flags: number): DocumentEdit {
+  const change = new DocumentEdit();
   change.ack = r;
-  if (r.resultJsonEnd > r.resultJsonStart) {
-    change.resultStart = r.resultJsonStart;
-    change.resultEnd = r.resultJsonEnd;
-  } else change.resultObject = (flags & commandFlags.absentResult) === 0 && r.resultErrorEnd === r.resultErrorStart;
-  if (r.checkpointJsonEnd > r.checkpointJsonStart) {
-    change.checkpointStart = r.checkpointJsonStart;
-    change.checkpointEnd = r.checkpointJsonEnd;
-  }
-  if (r.artifactsCount || r.codeqErrorEnd) change.report = r as FinalReport;
+  if (r.hasResultJson) change.result = r.resultJsonBytes;
+  else change.resultObject = (flags & commandFlags.absentResult) === 0 && !r.hasResultError;
+  if (r.hasCheckpointJson) change.checkpoint = r.checkpointJsonBytes;
+  if (r.artifactsCount || r.codeqErrorEnd) change.report = r;
   return change;
 }
 
 /** Encodes what a job still needs from its ack if it completes later, as an `AckRequest`. */
-export function encodeOutcome(ack: AckRanges): Uint8Array {
+export function encodeOutcome(ack: AckFields): Uint8Array {
   const w = new Writer(256);
   putBytes(w, AckRequestTag.resultJson, ack.resultJsonBytes);
-  putRange(w, AckRequestTag.stepStatus, ack.buf, ack.stepStatusStart ?? 0, ack.stepStatusEnd ?? 0);
-  if (ack.codeqErrorEnd) putRange(w, AckRequestTag.codeqError, ack.buf, ack.codeqErrorStart!, ack.codeqErrorEnd);
-  for (let i = 0; i < (ack.artifactsCount ?? 0); i++)
-    putRange(w, AckRequestTag.artifacts, ack.buf, ack.artifactsStart![i], ack.artifactsEnd![i]);
+  putBytes(w, AckRequestTag.stepStatus, ack.stepStatusBytes ?? noBytes);
+  if (ack.codeqErrorEnd) putBytes(w, AckRequestTag.codeqError, ack.codeqErrorBytes!);
+  for (const artifact of ack.artifactsBytes ?? []) putBytes(w, AckRequestTag.artifacts, artifact);
   return w.view();
 }

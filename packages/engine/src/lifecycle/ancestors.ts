@@ -9,9 +9,8 @@
 import { create } from "@bufbuild/protobuf";
 import type { JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { CoveringBudgetsSchema, type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
-import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { namespaceIn } from "@corvo/protocol";
-import { readDocument, updateFacts } from "../core/document.js";
+import { updateFacts } from "../core/document.js";
 import { jobFlag, perCommand } from "../core/feature.js";
 import { nanosOf } from "../core/money.js";
 import { liveJobRow } from "../core/resolve.js";
@@ -61,8 +60,6 @@ export const purgedTotalsTable = defineTable({
   shard: () => undefined,
 });
 
-const request = new EnqueueRequestReader();
-const agent = new AgentConfigReader();
 const noLineage = create(LineageSchema);
 
 /** A lineage never changes, so it is decoded only once for all the steps of a command. */
@@ -71,13 +68,13 @@ const lineages = perCommand(() => new Map<number, Lineage>());
 export function lineageOf(s: State, row: number): Lineage {
   let lineage = lineages(s).get(s.jobs.seq(row));
   if (lineage !== undefined) return lineage;
-  lineage = lineageIn(readDocument(s, row));
+  lineage = lineageIn(s.job(row).document);
   if (lineage !== noLineage) lineages(s).set(s.jobs.seq(row), lineage);
   return lineage;
 }
 
-export function lineageIn({ buf, lineageStart, lineageEnd }: JobDocumentReader): Lineage {
-  return lineageEnd === lineageStart ? noLineage : decode(LineageSchema, buf.subarray(lineageStart, lineageEnd));
+export function lineageIn(document: JobDocumentReader): Lineage {
+  return document.hasLineage ? decode(LineageSchema, document.lineageBytes) : noLineage;
 }
 
 /** Gives a new job its encoded lineage. `endedMs` is set if the lineage is from a job that finished at that time. */
@@ -115,9 +112,8 @@ function hasLeftNamespace(s: State, parentQueue: string, namespace: number): boo
 
 /** A child that its parent waits for runs only under that parent, unless it is replayed as an agent or continues as a chain. */
 function canRunAlone(s: State, row: number): boolean {
-  const { parentStepStart, parentStepEnd, detached } = readDocument(s, row);
-  const { hasAgent, hasChain } = s.readRequest(row, request);
-  return parentStepEnd === parentStepStart || detached !== 0 || hasAgent || hasChain;
+  const { document, request } = s.job(row);
+  return !document.hasParentStep || document.detached !== 0 || request.hasAgent || request.hasChain;
 }
 
 export function leaveFamily(s: State, row: number): void {
@@ -167,8 +163,7 @@ export function ancestorsToChange(s: State, row: number): Totals[] {
 
 /** Returns the lowest `max_cost_usd` of a job and its ancestors in billionths of a dollar, or 0 if there is none. */
 export function maxCostOf(s: State, row: number): number {
-  const { buf, agentStart, agentEnd } = s.readRequest(row, request);
-  const own = nanosOf(agent.read(buf, agentStart, agentEnd).maxCostUsd);
+  const own = nanosOf(s.job(row).request.agent.maxCostUsd);
   const inherited = lineageOf(s, row).maxCostNanos;
   return Math.min(own, inherited) || own || inherited;
 }
@@ -194,7 +189,7 @@ export function payersOf(s: State, row: number): Payer[] {
 }
 
 function payerOf(s: State, row: number, totals: Totals | undefined): Payer {
-  const { costNanos, agentCostNanos } = row === -1 ? totals! : readDocument(s, row);
+  const { costNanos, agentCostNanos } = row === -1 ? totals! : s.job(row).document;
   const ofDescendants = totals?.descendantNanos ?? 0;
   return {
     seq: totals?.seq ?? s.jobs.seq(row),

@@ -3,7 +3,7 @@
 
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Refusal } from "@corvo/protocol";
-import { DocumentEdit, readFacts } from "../core/document.js";
+import { DocumentEdit } from "../core/document.js";
 import { jobFlag } from "../core/feature.js";
 import type { CancelRequest } from "../core/hooks.js";
 import type { State } from "../core/state.js";
@@ -23,10 +23,10 @@ export function requestCancellation(s: State, row: number, request: CancelReques
   if (deferred !== undefined) return deferred === true ? undefined : deferred;
   revokeLease(s, row, StopCause.CANCELLED);
   const change = new DocumentEdit();
-  change.facts = { ...readFacts(s, row), cancelCause: request.cause };
-  if (request.reason !== undefined) change.facts.releaseReason = encodeUtf8(request.reason);
+  const reason = request.reason === undefined ? undefined : encodeUtf8(request.reason);
+  change.setFacts({ cancelCause: request.cause, ...(reason && { releaseReason: reason }) });
   finish(s, row, JobState.cancelled, change);
-  if (request.reason !== undefined) s.events.setReason(change.facts.releaseReason);
+  if (reason !== undefined) s.events.setReason(reason);
   return undefined;
 }
 

@@ -76,15 +76,13 @@ export function deleteLostJob(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
-const archived = new ArchivedJobReader();
-
 /**
  * Reports whether a record is that of a job which `deleteLostJob` has deleted, and whose bytes its cohort still counts. A
  * replay of the log can make such a record readable again. The job has a second tombstone under its negated sequence.
  */
 export function isWrittenOff(s: State, bytes: Uint8Array, { segment, offset }: ArchivePlace): boolean {
-  const { seq, state, queueStart, queueEnd } = archived.read(bytes, 0, bytes.length);
-  const queue = findQueueByFullName(s, bytes, queueStart, queueEnd);
+  const { seq, state, queueBytes } = new ArchivedJobReader().read(bytes);
+  const queue = findQueueByFullName(s, queueBytes);
   const cohort = s.archive.cohorts.find(queue, state, segment, offset);
   return cohort !== undefined && s.deleted.has(-seq, cohort.id);
 }

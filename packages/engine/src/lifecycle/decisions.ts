@@ -7,18 +7,18 @@ import { ApproveJobResponseSchema, RejectJobResponseSchema } from "@corvo/gen/co
 import { FailureReason, StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus } from "../core/command.js";
-import { changeDocument, edit, readDocument, readFacts } from "../core/document.js";
+import { changeDocument, DocumentEdit, editWithCheckpoint } from "../core/document.js";
 import { rawCommand, respond } from "../core/feature.js";
 import type { Decision, HoldRules } from "../core/hold-rules.js";
 import { noteBytesMax } from "../core/limits.js";
 import { replacePayload } from "../core/memory.js";
 import type { State } from "../core/state.js";
-import { cutText, textOf } from "../core/tables/bytes.js";
+import { truncateText } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import { endJob, settledState } from "./finish.js";
 import { addHold, continueAfterHold, eventDataOf, holdJob, holdsOf, removeHold, renewHolds, rulesOf } from "./holds.js";
-import { explainEvent, findExpectedJob, findTargetJob, jobNotFound, type TargetJob } from "./job-commands.js";
+import { findExpectedJob, findTargetJob, jobNotFound, type TargetJob } from "./job-commands.js";
 import { revokeLease } from "./stopping.js";
 import { isWorkflow } from "./suspension.js";
 
@@ -28,15 +28,13 @@ export const lifecycleHolds: HoldRules[] = [HoldKind.OPERATOR, HoldKind.REJECTED
   needsDecision: true,
 }));
 
-const approveRequest = new ApproveJobRequestReader();
-const rejectRequest = new RejectJobRequestReader();
 type DecisionRequest = ApproveJobRequestReader | RejectJobRequestReader;
 
 export const decisionCommands = [
   rawCommand(Verb.HOLD, holdForOperator),
-  rawCommand(Verb.APPROVE, (s, c) => decide(s, c, approveRequest.read(c.buf, c.start, c.end), "approved")),
+  rawCommand(Verb.APPROVE, (s, c) => decide(s, c, c.read(new ApproveJobRequestReader()), "approved")),
   rawCommand(Verb.REJECT, (s, c) => {
-    const r = rejectRequest.read(c.buf, c.start, c.end);
+    const r = c.read(new RejectJobRequestReader());
     return decide(s, c, r, r.revise ? "revised" : "rejected");
   }),
 ];
@@ -49,7 +47,7 @@ function holdForOperator(s: State, c: Command): Refusal | undefined {
   if (row < 0 || holdsOf(s, row).some((hold) => rulesOf(s, hold).needsDecision)) return cannotBe(job, "held");
   revokeLease(s, row, StopCause.HELD);
   holdJob(s, row, { kind: HoldKind.OPERATOR });
-  explainEvent(s, c);
+  s.events.setReason(job.request.noteBytes);
   if (s.needsResponse) respondWithStatus(s.out, "held");
   return undefined;
 }
@@ -57,17 +55,17 @@ function holdForOperator(s: State, c: Command): Refusal | undefined {
 function decide(s: State, c: Command, r: DecisionRequest, decision: Decision): Refusal | undefined {
   const job = findTargetJob(s, c);
   if (isRefusal(job)) return job;
-  const hold = findDecidedHold(s, job, textOf(r.buf, r.holdIdStart, r.holdIdEnd), decision);
+  const hold = findDecidedHold(s, job, r.holdId, decision);
   if (isRefusal(hold)) return hold;
   const { row } = job;
-  if (decision !== "approved" && readDocument(s, row).ending === JobState.completed) {
+  if (decision !== "approved" && s.job(row).document.ending === JobState.completed) {
     const message = `Job "${job.id}" cannot be ${decision}, because its handler has succeeded and it only waits for its children. Approve it, or cancel it with "force" (--force).`;
     return refuse("WRONG_STATE", message);
   }
-  const note = r.buf.slice(r.noteStart, cutText(r.buf, r.noteStart, r.noteEnd, noteBytesMax));
+  const note = truncateText(r.noteBytes, noteBytesMax).slice();
   const { answer } = rulesOf(s, hold);
   let refusal: Refusal | undefined;
-  if (decision === "revised") refusal = revise(s, row, hold, note, rejectRequest);
+  if (decision === "revised") refusal = revise(s, row, hold, note, r as RejectJobRequestReader);
   else if (answer !== undefined) refusal = answer(s, row, hold, decision === "approved", note);
   else if (decision === "approved") refusal = approve(s, row, hold, note);
   else reject(s, row, hold, note);
@@ -147,8 +145,8 @@ function reject(s: State, row: number, hold: Hold, note: Uint8Array): void {
     addHold(s, row, { kind: HoldKind.REJECTED, reason });
   }
   announceDecision(s, row, hold, "rejected", note);
-  const change = edit.clear(note);
-  if (note.length > 0) change.facts = { ...readFacts(s, row), revisionNote: note };
+  const change = new DocumentEdit();
+  if (note.length > 0) change.setFacts({ revisionNote: note });
   change.reason = FailureReason.REJECTED;
   s.jobs.touch(row);
   s.jobs.setFailedMs(row, s.logTimeMs);
@@ -161,17 +159,11 @@ function revise(s: State, row: number, hold: Hold, note: Uint8Array, r: RejectJo
   const refusal = revisionRefusal(s, row, hold, note, r);
   if (refusal !== undefined) return refusal;
   jobs.touch(row);
-  const change = edit.clear(r.buf);
-  change.checkpointStart = r.checkpointJsonStart;
-  change.checkpointEnd = r.checkpointJsonEnd;
-  const facts = (change.facts = readFacts(s, row));
-  facts.revisionNote = note;
-  facts.revisions++;
-  facts.approvedNanos = 0;
-  facts.attemptsBefore = jobs.attempt(row);
+  const change = editWithCheckpoint(r);
+  const revisions = s.job(row).document.revisions + 1;
+  change.setFacts({ revisionNote: note, revisions, approvedNanos: 0, attemptsBefore: jobs.attempt(row) });
   changeDocument(s, row, change);
-  if (r.payloadJsonEnd > r.payloadJsonStart)
-    replacePayload(s, row, r.buf.subarray(r.payloadJsonStart, r.payloadJsonEnd));
+  if (r.hasPayloadJson) replacePayload(s, row, r.payloadJsonBytes);
   removeHold(s, row, hold, "revised");
   renewHolds(s, row);
   announceDecision(s, row, hold, "revised", note);
@@ -191,12 +183,11 @@ function revisionRefusal(
     const message = `Job "${s.jobId(row)}" is waiting for an answer, so it cannot be sent back for revision. Reject its question with a note instead, or hold the job first.`;
     return refuse("WRONG_STATE", message);
   }
-  const hasPayload = r.payloadJsonEnd > r.payloadJsonStart;
-  if (hasPayload && isWorkflow(s, row)) {
+  if (r.hasPayloadJson && isWorkflow(s, row)) {
     const message = `The payload of job "${s.jobId(row)}" cannot change, because its steps have acted on it. Reject the job, and enqueue a new one.`;
     return refuse("WRONG_STATE", message, { field: "payload_json" });
   }
-  if (!hasPayload && r.checkpointJsonEnd === r.checkpointJsonStart && note.length === 0) {
+  if (!r.hasPayloadJson && !r.hasCheckpointJson && note.length === 0) {
     const message = "To send a job back for revision, include a new payload, a new checkpoint or a note.";
     return refuse("REQUIRED", message, { field: "revise" });
   }

@@ -161,7 +161,7 @@ function add(
   const createdMs = s.logTimeMs;
   const row = jobs.add(seq);
   jobs.setCreatedMs(row, createdMs);
-  jobs.setPriority(row, priorityOf(buf, r.priorityStart, r.priorityEnd));
+  jobs.setPriority(row, priorityOf(r));
   jobs.setMaxRetries(row, r.hasMaxRetries ? r.maxRetries : limits.attemptsDefault);
   jobs.setDueMs(row, dueMs);
   jobs.setExpireMs(row, expiryOf(r, Math.max(createdMs, dueMs)));
@@ -225,7 +225,8 @@ export function priorityName(priority: number): string {
 }
 
 /** Parses a priority: `critical`, `high`, a digit from 3 to 9, or `low` for 5. Anything else means `normal`. */
-export function priorityOf(buf: Uint8Array, start: number, end: number): number {
+export function priorityOf(r: Pick<EnqueueRequestReader, "buf" | "priorityStart" | "priorityEnd">): number {
+  const { buf, priorityStart: start, priorityEnd: end } = r;
   if (end === start) return 2;
   if (end === start + 1) return buf[start] > 0x32 && buf[start] <= 0x39 ? buf[start] - 0x30 : 2;
   if (rangeIs(buf, start, end, "critical")) return 0;
@@ -267,16 +268,14 @@ const queuesBeyondMax = 1000;
  * can find it. Returns undefined if the job could not be added.
  */
 export function insertFollowUp(s: State, request: Uint8Array, onCreated?: OnCreated): JobRef | undefined {
-  let r = followUp.read(request);
+  let r = new EnqueueRequestReader().read(request);
   if (findQueue(s, r.buf, r.queueStart, r.queueEnd) === undefined) {
     const { namespace } = s.tenant;
     const max = (namespace === 0 ? s.queuesMax : shareOf(s.queuesMax)) + queuesBeyondMax;
     if (s.queues.countOf(namespace) >= max)
-      r = followUp.read(replaceField(request, EnqueueRequestTag.queue, `${overflowPrefix}0`));
+      r = new EnqueueRequestReader().read(replaceField(request, EnqueueRequestTag.queue, `${overflowPrefix}0`));
     if (isRefusal(createQueue(s, r.buf, r.queueStart, r.queueEnd, true))) return undefined;
   }
   const inserted = insertUnattended(s, r, onCreated);
   return isRefusal(inserted) ? undefined : inserted;
 }
-
-const followUp = new EnqueueRequestReader();

@@ -1,10 +1,8 @@
 // Explains why a job is not running. Reasons that need someone to act come first, and then those that time resolves.
 // Explaining changes nothing and takes less than a millisecond.
 
-import { JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { durationText, formatJobId } from "@corvo/protocol";
-import { readDocument } from "../core/document.js";
 import { always, type Failure } from "../core/hooks.js";
 import { positionInQueue } from "../core/lists.js";
 import { type ExplainSubject, formatTime, listedMax, type Reason, ReasonCode, type SlotsOf } from "../core/reasons.js";
@@ -156,8 +154,6 @@ function estimate(subject: ExplainSubject, reasons: readonly Reason[], rate: num
   return rate === 0 ? 0 : Math.round(Math.max(fromMs, subject.nowMs + (ahead / rate) * 1000));
 }
 
-const failure = new JobFailureReader();
-
 /** Describes an active job. If its worker has been silent for two thirds of the lease, the worker may have crashed. */
 function running({ s, row, id, state, nowMs }: ExplainSubject, found: Reason[]): void {
   if (state !== JobState.active) return;
@@ -226,15 +222,8 @@ export function lastError(s: State, row: number): string {
 }
 
 export function lastFailure(s: State, row: number): Failure | undefined {
-  const { buf, failuresCount: count, failuresStart, failuresEnd } = readDocument(s, row);
-  if (count === 0) return undefined;
-  const f = failure.read(buf, failuresStart[count - 1], failuresEnd[count - 1]);
-  return {
-    kind: f.kind,
-    error: buf.subarray(f.errorStart, f.errorEnd),
-    step: buf.subarray(f.stepStart, f.stepEnd),
-    errorType: buf.subarray(f.errorTypeStart, f.errorTypeEnd),
-  };
+  const last = s.job(row).document.failures.at(-1);
+  return last && { kind: last.kind, error: last.errorBytes, step: last.stepBytes, errorType: last.errorTypeBytes };
 }
 
 /** Workers repeat their long polls at least once a minute, so a queue without a fetch for this long has no worker. */

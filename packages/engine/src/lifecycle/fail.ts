@@ -3,24 +3,16 @@
 
 import { putText, putUint32 } from "@corvo/gen/corvo/fast/runtime.js";
 import { CancelCause, FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
-import { EnqueueRequestReader, FailRequestReader, FailResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { type EnqueueRequestReader, FailRequestReader, FailResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandFlags, durationMs, limits, type Refusal, rangeIs, refuse, rejectAsInvalid } from "@corvo/protocol";
+import { commandFlags, durationMs, limits, type Refusal, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, staleLookup } from "../core/command.js";
-import {
-  changeDocument,
-  type DocumentEdit,
-  edit,
-  readDocument,
-  readFacts,
-  shortenFailure,
-  updateFacts,
-} from "../core/document.js";
+import { changeDocument, DocumentEdit, shortenFailure, updateFacts } from "../core/document.js";
 import { always, type Failure } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
-import { findJob, notFound } from "../core/resolve.js";
+import { findJobById, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { cutText, encodeUtf8, noBytes, putTimestampField, textOf, textsOf } from "../core/tables/bytes.js";
+import { encodeUtf8, noBytes, putTimestampField, truncateText } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { hashNumber } from "../core/tables/hash-index.js";
 import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js";
@@ -34,18 +26,15 @@ import { countFailure, countRun } from "./statistics.js";
 import { endReportedLease, stopCauseOf } from "./stopping.js";
 import { isWorkflow } from "./suspension.js";
 
-const reader = new FailRequestReader();
-const request = new EnqueueRequestReader();
-
 const baseDelayMsDefault = 5_000;
 
 /** Handles a worker's report that an attempt has failed. The job must be active and the lease must be current. */
 export function fail(s: State, c: Command): Refusal | undefined {
-  const r = reader.read(c.buf, c.start, c.end);
-  if (r.jobIdEnd === r.jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
+  const r = c.read(new FailRequestReader());
+  if (!r.hasJobId) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
   const { jobs } = s;
-  const row = findJob(s, c.buf, r.jobIdStart, r.jobIdEnd);
-  const id = textOf(c.buf, r.jobIdStart, r.jobIdEnd);
+  const row = findJobById(s, r.jobIdBytes);
+  const id = r.jobId;
   if (row < 0 || jobs.state(row) !== JobState.active) endReportedLease(s, r);
   if (row < 0) {
     const state = row === notFound ? 0 : archivedState(s, c);
@@ -59,17 +48,15 @@ export function fail(s: State, c: Command): Refusal | undefined {
   if (refusal !== undefined) return refusal;
 
   const final = r.final || r.cancel || r.reason !== 0;
-  const change = edit.clear(c.buf);
+  const change = new DocumentEdit();
   change.reason = r.reason;
   if ((c.flags & commandFlags.damagedJob) !== 0) change.kind = FailureKind.DAMAGED;
   else if (!final && stopCauseOf(s, row) === StopCause.TIME_LIMIT) change.kind = FailureKind.TIME_LIMIT;
-  change.errorStart = r.errorStart;
-  change.errorEnd = cutText(c.buf, r.errorStart, r.errorEnd, limits.errorBytesMax);
-  change.errorType = c.buf.subarray(r.errorTypeStart, r.errorTypeEnd);
-  change.backtraceStart = r.backtraceStart;
-  change.backtraceEnd = cutText(c.buf, r.backtraceStart, r.backtraceEnd, limits.errorBytesMax);
+  change.reportedError = truncateText(r.errorBytes, limits.errorBytesMax);
+  change.errorType = r.errorTypeBytes;
+  if (r.backtraceEnd !== 0) change.backtrace = truncateText(r.backtraceBytes, limits.errorBytesMax);
   const afterMs = r.hasRetryAfterMs ? Math.min(Math.max(r.retryAfterMs, 0), limits.delayMsMax) : undefined;
-  const failedSteps = textsOf(c.buf, r.failedStepsCount, r.failedStepsStart, r.failedStepsEnd);
+  const { failedSteps } = r;
   if (s.level >= 2 && failedSteps.length > 0) change.step = encodeUtf8(failedSteps[0]);
   const ifFinished = r.cancel || jobs.hasFlag(row, cancellingFlag) ? JobState.cancelled : JobState.dead;
   const { remaining, nextMs } = failAttempt(s, row, change, { afterMs, final, cancel: r.cancel, failedSteps });
@@ -113,14 +100,14 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   const attempts = final || jobs.hasFlag(row, cancellingFlag) ? 0 : jobs.maxRetries(row);
   const attempt = jobs.attempt(row);
   const isExcused = attempts > 0 && s.hooks.excusesAttempt.first(flags, s, row, false);
-  if (isExcused) updateFacts(s, row, { attemptsBefore: readDocument(s, row).attemptsBefore + 1 });
-  if (leaseLost) change.facts = { ...readFacts(s, row), leaseLost: 1 };
+  if (isExcused) updateFacts(s, row, { attemptsBefore: s.job(row).document.attemptsBefore + 1 });
+  if (leaseLost) change.setFacts({ leaseLost: 1 });
   change.failure = true;
   change.attempt = attempt;
   change.atMs = s.logTimeMs;
   change.worker = s.workers.byNumber[jobs.worker(row)];
   change.startedMs = jobs.startedMs(row);
-  const counted = attempt - readDocument(s, row).attemptsBefore;
+  const counted = attempt - s.job(row).document.attemptsBefore;
   const remaining = Math.max(isExcused ? 1 : 0, attempts - counted);
   const nextMs = s.logTimeMs + (remaining > 0 && counted > 0 ? (afterMs ?? backoffMs(s, row, counted)) : 0);
   jobs.touch(row);
@@ -129,15 +116,14 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   s.touchQueue(queue);
   queue.failed++;
   if (options.cancel) {
-    change.facts = readFacts(s, row);
-    change.facts.cancelCause ||= CancelCause.HANDLER;
+    change.setFacts({ cancelCause: s.job(row).document.cancelCause || CancelCause.HANDLER });
     recordFailure(s, row, change);
     endJob(s, row, { state: JobState.cancelled, change });
     return { remaining, nextMs };
   }
   const end = { state: JobState.dead, change, failedSteps: options.failedSteps };
   if (remaining === 0)
-    change.error = s.hooks.extendFinalError.first(flags, s, row, errorOf(change), end) ?? change.error;
+    change.error = s.hooks.extendFinalError.first(flags, s, row, change.errorBytes, end) ?? change.error;
   // A workflow is held only after its rollback.
   const newHold = remaining > 0 || isWorkflow(s, row) ? undefined : s.hooks.holdFailedJob.first(flags, s, row);
   if (remaining === 0 && newHold === undefined) {
@@ -165,13 +151,9 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   return { remaining, nextMs };
 }
 
-function errorOf(change: DocumentEdit): Uint8Array {
-  return change.error ?? change.source.subarray(change.errorStart, change.errorEnd);
-}
-
 function failureOf(change: DocumentEdit): Failure {
   const { kind, step = noBytes, errorType = noBytes } = change;
-  return { kind, error: errorOf(change), step, errorType };
+  return { kind, error: change.errorBytes, step, errorType };
 }
 
 /** Announces and counts the failure in `change`, and adds it to its error group. */
@@ -179,7 +161,7 @@ export function recordFailure(s: State, row: number, change: DocumentEdit): void
   const [job, queue] = [{ seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) }, s.queueOfJob(row)];
   s.emitJobEvent(EventType.failed, row, queue);
   s.events.setAttempt(change.attempt, change.worker);
-  s.events.setReason(errorOf(change));
+  s.events.setReason(change.errorBytes);
   countFailure(s, queue);
   s.hooks.attemptFailed.each(always, s, job, queue, failureOf(change));
 }
@@ -190,22 +172,17 @@ function notActive(id: string, state: number): Refusal {
 
 /** Returns the delay after a failed attempt, capped by the job's maximum delay and by `limits.delayMsMax`. */
 export function backoffMs(s: State, row: number, attempt: number): number {
-  return delayMs(s.readRequest(row, request), attempt, s.jobs.seq(row));
-}
-
-function delayMs(r: EnqueueRequestReader, attempt: number, seq: number): number {
-  const base = baseDelayMs(r);
-  const cap = maxDelayMs(r);
-  const { buf, retryBackoffStart: start, retryBackoffEnd: end } = r;
-  let delay: number;
-  if (rangeIs(buf, start, end, "none")) delay = 0;
-  else if (rangeIs(buf, start, end, "fixed")) delay = base;
-  else if (rangeIs(buf, start, end, "linear")) delay = base * attempt;
-  else delay = base * 2 ** Math.min(attempt - 1, 64);
+  const { request, seq } = s.job(row);
+  const backoff = backoffName(request.retryBackoff);
+  const cap = maxDelayMs(request);
+  let delay = baseDelayMs(request);
+  if (backoff === "none") delay = 0;
+  else if (backoff === "linear") delay *= attempt;
+  else if (backoff !== "fixed") delay *= 2 ** Math.min(attempt - 1, 64);
   if (cap > 0) delay = Math.min(delay, cap);
   delay = Math.max(0, Math.min(delay, limits.delayMsMax));
-  if (rangeIs(buf, start, end, "full_jitter")) return jitterMs(seq, attempt, delay);
-  if (!rangeIs(buf, start, end, "equal_jitter") && !rangeIs(buf, start, end, "auto")) return delay;
+  if (backoff === "full_jitter") return jitterMs(seq, attempt, delay);
+  if (backoff !== "equal_jitter") return delay;
   const half = Math.floor(delay / 2);
   return half + jitterMs(seq, attempt, delay - half);
 }
@@ -223,13 +200,13 @@ export function backoffName(given: string): string {
 /** Returns the base delay of a job's back-off. The field in milliseconds takes precedence over the text field. */
 export function baseDelayMs(r: EnqueueRequestReader): number {
   if (r.retryBaseDelayMs > 0) return r.retryBaseDelayMs;
-  const ms = durationMs(r.buf, r.retryBaseDelayStart, r.retryBaseDelayEnd);
+  const ms = durationMs(r.retryBaseDelayBytes);
   return Number.isNaN(ms) ? baseDelayMsDefault : ms;
 }
 
 /** Returns the maximum delay of a job's back-off, or 0 if there is no maximum. */
 export function maxDelayMs(r: EnqueueRequestReader): number {
   if (r.retryMaxDelayMs > 0) return r.retryMaxDelayMs;
-  const ms = durationMs(r.buf, r.retryMaxDelayStart, r.retryMaxDelayEnd);
+  const ms = durationMs(r.retryMaxDelayBytes);
   return Number.isNaN(ms) ? limits.retryMaxDelayMsDefault : ms;
 }

@@ -12,7 +12,7 @@ import { detachRecords } from "../core/owned-records.js";
 import { liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
-import { putNumber, textOf } from "../core/tables/bytes.js";
+import { putNumber } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { type FinishedState, JobState, jobStateNames } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
@@ -82,9 +82,7 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
 
 /** Returns why the ack that is completing a job has no result, or an empty string. */
 export function resultErrorOf(s: State, row: number): string {
-  if (s.jobs.document(row) === 0) return "";
-  const { buf, resultErrorStart, resultErrorEnd } = readDocument(s, row);
-  return textOf(buf, resultErrorStart, resultErrorEnd);
+  return readDocument(s, row).resultErrorText;
 }
 
 /** Returns the values that pass from a job's row to its archive record, and releases those that its last edit replaced. */

@@ -5,9 +5,9 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobTag } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { limits, type Refusal, Verb } from "@corvo/protocol";
 import type { Command } from "../core/command.js";
-import { changeDocument, edit, factsIn, type JobFacts, writeEdited } from "../core/document.js";
+import { changeDocument, DocumentEdit, type JobFacts, writeEdited } from "../core/document.js";
 import { always } from "../core/hooks.js";
-import { ArchivedJob } from "../core/job-view.js";
+import { ArchivedJob, readArchivedJob } from "../core/job-view.js";
 import { enter } from "../core/lists.js";
 import { countJobMemory } from "../core/memory.js";
 import { attachRecords, recordsIn } from "../core/owned-records.js";
@@ -16,7 +16,7 @@ import { findQueueByFullName, visibleRecord } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
 import { TextKind } from "../core/tables/arena.js";
-import { noBytes, replaceField } from "../core/tables/bytes.js";
+import { replaceField } from "../core/tables/bytes.js";
 import { type FinishedState, JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
@@ -29,8 +29,6 @@ import { holdsIn, restoreHolds } from "./holds.js";
 
 /** The record in which `archivedState` last found a job. */
 export const archivedJob = new ArchivedJob();
-const appended = new ArchivedJob();
-const w = new Writer(4096);
 
 /**
  * Returns the state of a command's finished job, after `findJob` has returned `notLive` for it. The result is 0 if the
@@ -83,7 +81,7 @@ export function revive(s: State, c: Command, event: number): number {
   const holds = holdsIn(r.document);
   const { queue, values } = voidRecord(s, c);
   s.work.archivedBytes += bytesOfValues(values);
-  const facts = { attemptsBefore: 0, cancelCause: 0, resultError: noBytes, holds: noBytes, approvedNanos: 0 };
+  const facts = { attemptsBefore: 0, cancelCause: 0, resultError: "", holds: "", approvedNanos: 0 };
   const row = addRowOf(s, r, queue, values.length > 0, facts);
   const q = r.request;
   s.jobs.setExpireMs(row, expiryOf(q, s.logTimeMs));
@@ -94,7 +92,7 @@ export function revive(s: State, c: Command, event: number): number {
   enter(s, row, queue, JobState.pending);
   // A child that runs again for its parent only repeats its end, so it stays in its last iteration.
   if (r.state === JobState.completed && c.verb !== Verb.CONTINUE_CALL)
-    changeDocument(s, row, Object.assign(edit.clear(noBytes), { dropsCheckpoint: true }));
+    changeDocument(s, row, Object.assign(new DocumentEdit(), { dropsCheckpoint: true }));
   s.emitJobEvent(event, row);
   restoreHolds(s, row, holds);
   return row;
@@ -104,26 +102,24 @@ export function revive(s: State, c: Command, event: number): number {
  * Adds a row with the request, the document and the owned records of an `ArchivedJob`, and replaces some of its facts. The
  * record's values must count as those of an unfinished job. The caller runs the hook `revived`, and puts the job into a list.
  */
-export function addRowOf(s: State, r: ArchivedJob, queue: Queue, hasValues: boolean, facts: Partial<JobFacts>): number {
+export function addRowOf(s: State, r: ArchivedJob, queue: Queue, hasValues: boolean, facts: JobFacts): number {
   const { jobs, arena } = s;
   const q = r.request;
   const row = jobs.add(r.seq);
   jobs.setQueue(row, queue.number);
   jobs.setHasValues(row, hasValues);
   jobs.setCreatedMs(row, r.createdMs);
-  jobs.setPriority(row, priorityOf(r.buf, q.priorityStart, q.priorityEnd));
+  jobs.setPriority(row, priorityOf(q));
   jobs.setMaxRetries(row, q.hasMaxRetries ? q.maxRetries : limits.attemptsDefault);
   jobs.setStartedMs(row, r.startedMs);
   jobs.setFence(row, r.fence);
   jobs.setRevived(row);
 
-  writeRequest(w.reset(), s, row, q, true);
+  const w = new Writer(256);
+  writeRequest(w, s, row, q, true);
   jobs.setRequest(row, arena.put(TextKind.request, row, w.buf, 0, w.pos));
   if (r.hasDocument) {
-    const { document } = r;
-    const change = edit.clear(r.buf);
-    change.facts = { ...factsIn(document), ...facts };
-    writeEdited(w.reset(), s, row, document, change, "memory");
+    writeEdited(w.reset(), s, row, r.document, Object.assign(new DocumentEdit(), { facts }), "memory");
     if (w.pos > 0) jobs.setDocument(row, arena.put(TextKind.document, row, w.buf, 0, w.pos));
   }
   countJobMemory(s, row, 1);
@@ -151,7 +147,7 @@ export function appendAgain(
   values: readonly ValueReference[],
   servingMs: number,
 ): ArchivePlace {
-  const r = appended.read(record);
+  const r = readArchivedJob(record);
   const place = s.archive.append(r.seq, record, r.endedMs, servingMs, queue, r.state as FinishedState, values);
   s.hooks.rearchived.each(r.jobFlags, s, r, queue, place);
   return place;
@@ -174,7 +170,6 @@ export function revivalRefusal(s: State, action: string, needsMemory = true): Re
  * Returns the state of the job for which `findJob` has just returned `notLive`, from what the leader put into the command.
  * Returns 0 if the job does not exist, and a negative number if the leader must look it up.
  */
-
 export function stateOfFinished(s: State): number {
   const now = s.endedNow?.get(s.foundSeq);
   if (now !== undefined) {

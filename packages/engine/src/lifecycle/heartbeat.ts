@@ -1,32 +1,27 @@
 // Extends leases, and stores the progress, checkpoints and usage that running jobs report.
 
-import { beginMessage, endMessage, putBool, putRange, putText, putUint32 } from "@corvo/gen/corvo/fast/runtime.js";
+import { beginMessage, endMessage, putBool, putBytes, putText, putUint32 } from "@corvo/gen/corvo/fast/runtime.js";
 import {
+  type CommitRequestReader,
   HeartbeatJobResponseTag,
   HeartbeatJobUpdateReader,
   HeartbeatRequestReader,
   HeartbeatResponseTag,
-  WorkerFactsReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, type Refusal } from "@corvo/protocol";
 import { type Command, hasWrittenEnough, listTooLong } from "../core/command.js";
-import { changeDocument, edit, growthRefusal, isLowOnDisk } from "../core/document.js";
+import { changeDocument, DocumentEdit, growthRefusal, isLowOnDisk } from "../core/document.js";
 import { always } from "../core/hooks.js";
 import { eventDataBytesMax } from "../core/limits.js";
-import { findClaimedJob, findJob, liveJobRow, notFound } from "../core/resolve.js";
+import { findClaimedJob, findJobById, liveJobRow, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { putTimestampField, textOf } from "../core/tables/bytes.js";
+import { equalBytes, noBytes, putTimestampField, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
-import { sameBytes } from "../core/tables/hash-index.js";
 import { JobState } from "../core/tables/job-table.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { isStaleLease } from "./leases.js";
 import { findRevokedLease, graceEndsMs, renewRevokedLease, stopCauseOf } from "./stopping.js";
-
-const reader = new HeartbeatRequestReader();
-const update = new HeartbeatJobUpdateReader();
-const worker = new WorkerFactsReader();
 
 /** A heartbeat without a duration extends the lease by at least this much. Clients of Corvo 0.3 rely on it. */
 const leaseMsMin = 60_000;
@@ -40,19 +35,19 @@ const leaseMsMin = 60_000;
  * `tagWorkMax`). A heartbeat with a lot of data can stop early (see `remainderOf`).
  */
 export function heartbeat(s: State, c: Command): Refusal | undefined {
-  const r = reader.read(c.buf, c.start, c.end);
+  const r = c.read(new HeartbeatRequestReader());
   if (r.jobsCount > limits.itemsMax) return listTooLong("jobs", r.jobsCount);
-  const refusal = reportsRefusal(s, r);
+  const updates = updatesIn(r);
+  const refusal = reportsRefusal(s, updates);
   if (refusal !== undefined) return refusal;
   let isRecorded = false;
   let earliestMs = Infinity;
-  for (let i = 0; i < r.jobsCount; i++) {
+  for (const [i, { id, update }] of updates.entries()) {
     if (i > 0 && hasWrittenEnough(s)) {
       s.work.stoppedAfter = i;
       break;
     }
-    const row = findClaimedJob(s, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]);
-    update.read(r.buf, r.jobsValueStart[i], r.jobsValueEnd[i]);
+    const row = findClaimedJob(s, id);
     let reason = "";
     let overBudget = false;
     let endsMs = 0;
@@ -65,42 +60,45 @@ export function heartbeat(s: State, c: Command): Refusal | undefined {
     } else {
       const seq = s.jobs.seq(row);
       stop = stopCauseOf(s, row);
-      renewLease(s, row, r.buf, update, update.leaseDuration * 1000);
-      if (update.streamDeltaEnd > update.streamDeltaStart)
-        s.hooks.textStreamed.each(always, s, row, r.buf.subarray(update.streamDeltaStart, update.streamDeltaEnd));
+      renewLease(s, row, update.leaseDuration * 1000, update);
+      if (update.hasStreamDelta) s.hooks.textStreamed.each(always, s, row, update.streamDeltaBytes);
       if (!isRecorded) {
         recordHeartbeat(s, row);
-        if (r.hasWorker) recordVersion(s, row, worker.read(r.buf, r.workerStart, r.workerEnd));
+        if (r.hasWorker) recordVersion(s, row, r.worker.versionBytes);
       }
       isRecorded = true;
-      overBudget = update.hasUsage && recordUsage(s, row, r.buf, update);
+      overBudget = update.hasUsage && recordUsage(s, row, update.usageBytes);
       endsMs = leaseEndsMs(s, overBudget ? liveJobRow(s, seq) : row);
     }
-    const revoked = reason === "" ? undefined : findRevokedLease(s, r.jobsKeyStart[i], r.jobsKeyEnd[i], update);
+    const revoked = reason === "" ? undefined : findRevokedLease(s, id, update);
     if (revoked !== undefined) {
       renewRevokedLease(revoked, s.servingMs + renewalMs(update.leaseDuration * 1000, revoked.leaseMs));
       stop = revoked.cause;
       endsMs = revoked.expiresMs + s.pausedMs;
     }
     if (endsMs > 0) earliestMs = Math.min(earliestMs, endsMs);
-    if (s.needsResponse) answer(s, row, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i], reason, stop, overBudget, endsMs);
+    if (s.needsResponse) answer(s, row, id, { reason, stop, overBudget, endsMs });
   }
   if (s.needsResponse && earliestMs < Infinity)
     putTimestampField(s.out, HeartbeatResponseTag.leaseExpiresAt, earliestMs);
   return undefined;
 }
 
-function reportsRefusal(s: State, r: HeartbeatRequestReader): Refusal | undefined {
-  for (let i = 0; i < r.jobsCount; i++) {
-    update.read(r.buf, r.jobsValueStart[i], r.jobsValueEnd[i]);
+/** Returns the entries of the map `jobs`, in their order. */
+function updatesIn(r: HeartbeatRequestReader) {
+  return Array.from({ length: r.jobsCount }, (_, i) => ({
+    id: r.buf.subarray(r.jobsKeyStart[i], r.jobsKeyEnd[i]),
+    update: new HeartbeatJobUpdateReader().read(r.buf, r.jobsValueStart[i], r.jobsValueEnd[i]),
+  }));
+}
+
+function reportsRefusal(s: State, updates: ReturnType<typeof updatesIn>): Refusal | undefined {
+  for (const { id, update } of updates) {
     if (s.freeBytes === Infinity && !isLowOnDisk(s) && !update.hasUsage) continue;
-    const row = findJob(s, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]);
+    const row = findJobById(s, id);
     if (row < 0 || s.jobs.state(row) !== JobState.active || isStaleLease(s, row, update)) continue;
     const refusal = checkpointRefusal(s, row, update);
-    if (refusal !== undefined) {
-      const id = textOf(r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]);
-      return { ...refusal, field: `jobs["${id}"].${refusal.field}` };
-    }
+    if (refusal !== undefined) return { ...refusal, field: `jobs["${textOf(id)}"].${refusal.field}` };
     if (!update.hasUsage) continue;
     const notAdmitted = s.hooks.admitUsage.first(always, s, row);
     if (notAdmitted !== undefined) return notAdmitted;
@@ -108,19 +106,12 @@ function reportsRefusal(s: State, r: HeartbeatRequestReader): Refusal | undefine
   return undefined;
 }
 
-/** What a heartbeat reports about a job. A commit with `keep` reports the same. All ranges refer to one buffer. */
-export interface ProgressReport {
-  progressJsonStart: number;
-  progressJsonEnd: number;
-  checkpointJsonStart: number;
-  checkpointJsonEnd: number;
-  usageStart: number;
-  usageEnd: number;
-}
+/** What a heartbeat reports about a job. A commit with `keep` reports the same, apart from the progress. */
+type Report = HeartbeatJobUpdateReader | CommitRequestReader;
 
 /** Returns an error if there is no room for the reported checkpoint. */
-export function checkpointRefusal(s: State, row: number, update: ProgressReport): Refusal | undefined {
-  return growthRefusal(s, row, "checkpoint", update.checkpointJsonEnd - update.checkpointJsonStart);
+export function checkpointRefusal(s: State, row: number, update: Report): Refusal | undefined {
+  return growthRefusal(s, row, "checkpoint", update.checkpointJsonBytes.length);
 }
 
 /** Returns how long a renewed lease lasts. By default that is as long as at the fetch, and at least `leaseMsMin`. */
@@ -129,30 +120,25 @@ function renewalMs(askedMs: number, fetchedMs: number): number {
 }
 
 /** Renews a job's lease, but not beyond the grace period after its time limit, and stores the reported data. */
-export function renewLease(s: State, row: number, buf: Uint8Array, update: ProgressReport, leaseMs: number): void {
+export function renewLease(s: State, row: number, leaseMs: number, update: Report): void {
   const { jobs } = s;
   const dueMs = Math.min(s.servingMs + renewalMs(leaseMs, jobs.leaseMs(row)), graceEndsMs(s, row));
   jobs.keep(row);
   jobs.setDueMs(row, dueMs);
   s.leases.move(row, dueMs, jobs.fence(row));
   s.hash.mix(Hashed.leaseExtended, jobs.seq(row), dueMs);
-  const change = edit.clear(buf);
+  const change = new DocumentEdit();
+  const progress = "progressJsonBytes" in update ? update.progressJsonBytes : noBytes;
   // Progress is only for display, so it is dropped if there is no room for it.
-  const progressBytes = update.progressJsonEnd - update.progressJsonStart;
-  if (progressBytes > 0 && growthRefusal(s, row, "progress", progressBytes) === undefined) {
-    s.hooks.progressReported.each(always, s, row, buf.subarray(update.progressJsonStart, update.progressJsonEnd));
-    change.progressStart = update.progressJsonStart;
-    change.progressEnd = update.progressJsonEnd;
+  if (progress.length > 0 && growthRefusal(s, row, "progress", progress.length) === undefined) {
+    s.hooks.progressReported.each(always, s, row, progress);
+    change.progress = progress;
   }
-  if (update.checkpointJsonEnd > update.checkpointJsonStart) {
-    change.checkpointStart = update.checkpointJsonStart;
-    change.checkpointEnd = update.checkpointJsonEnd;
-  }
+  if (update.hasCheckpointJson) change.checkpoint = update.checkpointJsonBytes;
   changeDocument(s, row, change);
-  if (change.progressEnd === 0) return;
-  s.emitJobEvent(EventType.progress, row, s.queues.of(jobs.queue(row)));
-  if (change.progressEnd - change.progressStart <= eventDataBytesMax)
-    s.events.setData(buf.slice(change.progressStart, change.progressEnd));
+  if (change.progress === undefined) return;
+  s.emitJobEvent(EventType.progress, row, s.queueOfJob(row));
+  if (progress.length <= eventDataBytesMax) s.events.setData(progress.slice());
 }
 
 /** Records that the worker that holds this job has just been seen. */
@@ -165,11 +151,9 @@ export function recordHeartbeat(s: State, row: number): void {
 }
 
 /** Stores the worker's application version, which is recorded with failed attempts. */
-function recordVersion(s: State, row: number, { buf, versionStart, versionEnd }: WorkerFactsReader): void {
+function recordVersion(s: State, row: number, version: Uint8Array): void {
   const worker = s.workers.byNumber[s.jobs.worker(row)];
-  if (worker === undefined || sameBytes(worker.version, 0, worker.version.length, buf, versionStart, versionEnd))
-    return;
-  worker.version = buf.slice(versionStart, versionEnd);
+  if (worker !== undefined && !equalBytes(worker.version, version)) worker.version = version.slice();
 }
 
 /**
@@ -182,17 +166,12 @@ function leaseEndsMs(s: State, row: number): number {
 function answer(
   s: State,
   row: number,
-  buf: Uint8Array,
-  keyStart: number,
-  keyEnd: number,
-  reason: string,
-  stop: StopCause,
-  overBudget: boolean,
-  endsMs: number,
+  id: Uint8Array,
+  { reason, stop, overBudget, endsMs }: { reason: string; stop: StopCause; overBudget: boolean; endsMs: number },
 ): void {
   const { out: w } = s;
   const entry = beginMessage(w, HeartbeatResponseTag.jobs, 60);
-  putRange(w, 10, buf, keyStart, keyEnd);
+  putBytes(w, 10, id);
   const value = beginMessage(w, 18, 20);
   putText(w, HeartbeatJobResponseTag.status, reason === "" && stop === StopCause.UNSPECIFIED ? "ok" : "cancel");
   if (stop !== StopCause.UNSPECIFIED) putUint32(w, HeartbeatJobResponseTag.stop, stop);
@@ -205,6 +184,6 @@ function answer(
 }
 
 /** Passes reported usage to the features. Returns true if the job is over budget, in which case it may have been stopped. */
-export function recordUsage(s: State, row: number, buf: Uint8Array, update: ProgressReport): boolean {
-  return s.hooks.recordUsage.first(always, s, row, buf.subarray(update.usageStart, update.usageEnd)) === true;
+export function recordUsage(s: State, row: number, usage: Uint8Array): boolean {
+  return s.hooks.recordUsage.first(always, s, row, usage) === true;
 }

@@ -11,7 +11,7 @@ import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { type Hold, HoldKind, HoldSchema } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { asciiWord, quoted, timestamp } from "@corvo/protocol";
 import { defer } from "../core/command.js";
-import { readDocument, updateFacts } from "../core/document.js";
+import { updateFacts } from "../core/document.js";
 import type { Decision, HoldRules } from "../core/hold-rules.js";
 import { assign, enter, leave, makePending } from "../core/lists.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../core/reasons.js";
@@ -29,13 +29,13 @@ export function rulesOf(s: State, { kind }: NewHold): HoldRules {
   return s.registry.holdRules.get(kind)!;
 }
 
-export function holdsIn({ buf, holdsStart, holdsEnd }: JobDocumentReader): Hold[] {
-  return holdsEnd === holdsStart ? [] : decode(HoldListSchema, buf.subarray(holdsStart, holdsEnd)).holds;
+export function holdsIn(document: JobDocumentReader): Hold[] {
+  return document.hasHolds ? decode(HoldListSchema, document.holdsBytes).holds : [];
 }
 
 /** Returns the holds of an unfinished job, newest first, except that a question comes last. */
 export function holdsOf(s: State, row: number): Hold[] {
-  return holdsIn(readDocument(s, row));
+  return holdsIn(s.job(row).document);
 }
 
 export function isQuestion({ kind }: NewHold): boolean {
@@ -53,7 +53,7 @@ export function mayCancel(s: State, row: number): boolean {
 
 /** Returns an ID that no other hold has had. It includes the time, because a restore sets the job's count back. */
 function nextHoldId(s: State, row: number): { id: string; holdsTotal: number } {
-  const holdsTotal = readDocument(s, row).holdsTotal + 1;
+  const holdsTotal = s.job(row).document.holdsTotal + 1;
   const parts = [s.logTimeMs, s.jobs.seq(row), holdsTotal].map((part) => part.toString(36));
   return { id: ["hold", ...parts].join("_"), holdsTotal };
 }
@@ -64,7 +64,7 @@ export function newHoldId(s: State, row: number): string {
   return id;
 }
 
-function saveHolds(s: State, row: number, holds: Hold[], holdsTotal = readDocument(s, row).holdsTotal): void {
+function saveHolds(s: State, row: number, holds: Hold[], holdsTotal = s.job(row).document.holdsTotal): void {
   const holdsIndex = holds.length && s.appliedIndex;
   updateFacts(s, row, { holds: encode(HoldListSchema, { holds }), holdsTotal, holdsIndex });
 }

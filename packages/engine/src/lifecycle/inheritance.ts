@@ -7,10 +7,10 @@
 import { create } from "@bufbuild/protobuf";
 import { putBytes, putInt32, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
-import { FlowReader, FlowTag } from "@corvo/gen/corvo/v1/flow_fast.js";
+import { FlowTag } from "@corvo/gen/corvo/v1/flow_fast.js";
 import {
-  ChainReader,
-  ChainStepReader,
+  type ChainReader,
+  type ChainStepReader,
   ChainStepTag,
   ChainTag,
   EnqueueRequestReader,
@@ -31,11 +31,6 @@ const targetCharsMax = 512;
 /** Merging a tag takes about 4 µs, so the children of one request can inherit only this many in total. */
 const inheritedTagsMax = 100_000;
 const normalPriority = 2;
-
-const request = new EnqueueRequestReader();
-const flow = new FlowReader();
-const chain = new ChainReader();
-const chainStep = new ChainStepReader();
 
 /**
  * Gives a new job the encoded lineage of the job that it continues or repeats. `add` adds the job, or may merge it into
@@ -67,12 +62,11 @@ export class Inheritance {
     private readonly s: State,
     row: number,
   ) {
-    const r = s.readRequest(row, request);
-    const { groupStart, groupEnd } = flow.read(r.buf, r.flowStart, r.flowEnd);
+    const { request } = s.job(row);
     this.parentId = s.jobId(row);
-    this.priority = s.jobs.priority(row) === normalPriority ? noBytes : r.buf.slice(r.priorityStart, r.priorityEnd);
-    this.group = r.buf.slice(groupStart, groupEnd);
-    this.tagsJson = r.buf.slice(r.tagsJsonStart, r.tagsJsonEnd);
+    this.priority = s.jobs.priority(row) === normalPriority ? noBytes : request.priorityBytes.slice();
+    this.group = request.flow.groupBytes.slice();
+    this.tagsJson = request.tagsJsonBytes.slice();
     this.tags = tagFields(s, this.tagsJson) ?? new Map();
     const { name, namespace } = s.queueOfJob(row);
     const { ancestors, queues, tags } = lineageOf(s, row);
@@ -97,39 +91,37 @@ export class Inheritance {
 
   /** Writes the fields of a child's `EnqueueRequest` with what it inherits, or returns why its tags cannot be merged. */
   putChild(w: Writer, job: Uint8Array): string | undefined {
-    const withChain = request.read(job).hasChain ? this.inheritInChain(job) : job;
+    const request = new EnqueueRequestReader().read(job);
+    const withChain = request.hasChain ? this.inheritInChain(request) : job;
     const child = typeof withChain === "string" ? withChain : this.inherit(withChain);
     if (typeof child === "string") return child;
-    putRaw(w, child, 0, child.length);
+    putRaw(w, child);
     putText(w, EnqueueRequestTag.parentId, this.parentId);
     return undefined;
   }
 
   /** Adds what is inherited to the options of a chain's later steps and handlers, which each of its jobs carries along. */
-  private inheritInChain(job: Uint8Array): Uint8Array | string {
-    const { chainStart, chainEnd } = request.read(job);
-    const w = new Writer(chainEnd - chainStart + 256);
+  private inheritInChain({ chain, encoded }: EnqueueRequestReader): Uint8Array | string {
+    const w = new Writer(chain.encodedLength + 256);
     // At engine level 1, the jobs of a chain did not pass on their tags.
     const withTags = this.s.level < 2;
-    for (const [i, { tag, step, options }] of stepsIn(request).entries()) {
+    for (const [i, [tag, { encoded: step, optionsBytes: options }]] of stepsIn(chain).entries()) {
       const inherited = i === 0 ? options : this.inherit(options, withTags);
       if (typeof inherited === "string") return `in a step of its chain, ${inherited}`;
       putBytes(w, tag, inherited === options ? step : replaceField(step, ChainStepTag.options, inherited));
       this.chainBytes += inherited.length - options.length;
       if (withTags) this.chainTags += this.tags.size;
       const isTooMuch = this.chainBytes > limits.messageBytesMax || this.chainTags > inheritedTagsMax;
-      if (isTooMuch || w.pos > Math.max(limits.chainBytesMax, chainEnd - chainStart))
+      if (isTooMuch || w.pos > Math.max(limits.chainBytesMax, chain.encodedLength))
         return "each step of its chain inherits options from the parent, which makes the chain too large. Use fewer steps.";
     }
-    if (chain.read(job, chainStart, chainEnd).raw) putInt32(w, ChainTag.raw, 1);
-    return replaceField(job, EnqueueRequestTag.chain, w.view());
+    if (chain.raw) putInt32(w, ChainTag.raw, 1);
+    return replaceField(encoded, EnqueueRequestTag.chain, w.view());
   }
 
   /** Adds the tags, group and priority to an `EnqueueRequest`, or to `JobOptions`, which has the same field numbers. */
   private inherit(job: Uint8Array, withTags = true): Uint8Array | string {
-    const r = request.read(job);
-    const ownTags = job.subarray(r.tagsJsonStart, r.tagsJsonEnd);
-    const ownFlow = job.subarray(r.flowStart, r.flowEnd);
+    const { tagsJsonBytes: ownTags, flow, hasPriority } = new EnqueueRequestReader().read(job);
     let child = job;
     if (withTags && this.tags.size > 0) {
       const tags = ownTags.length === 0 ? this.tagsJson : this.withOwnTags(ownTags);
@@ -138,9 +130,9 @@ export class Inheritance {
         return `together with its parent's tags, the child's tags exceed ${limits.tagsBytesMax} bytes. Use smaller tags.`;
       child = replaceField(child, EnqueueRequestTag.tagsJson, tags);
     }
-    if (this.group.length > 0 && flow.read(ownFlow).groupEnd === flow.groupStart)
-      child = replaceField(child, EnqueueRequestTag.flow, replaceField(ownFlow, FlowTag.group, this.group));
-    if (this.priority.length > 0 && r.priorityEnd === r.priorityStart)
+    if (this.group.length > 0 && !flow.hasGroup)
+      child = replaceField(child, EnqueueRequestTag.flow, replaceField(flow.encoded, FlowTag.group, this.group));
+    if (this.priority.length > 0 && !hasPriority)
       child = replaceField(child, EnqueueRequestTag.priority, this.priority);
     return child;
   }
@@ -156,22 +148,16 @@ export class Inheritance {
     const { s, lineage } = this;
     if (s.queueOfJob(child).namespace !== this.namespace) return;
     // All jobs of a chain share one lineage, so it needs the tags that any of them replaces.
-    const r = s.readRequest(child, request);
-    const jobs = [
-      r.buf.subarray(r.start, r.end),
-      ...stepsIn(r)
-        .slice(1)
-        .map(({ options }) => options),
-    ];
-    const replaced = jobs.flatMap((job) => this.replacedTags(job));
+    const { request } = s.job(child);
+    const laterSteps = stepsIn(request.chain).slice(1);
+    const jobs = [request, ...laterSteps.map(([, step]) => step.options)];
+    const replaced = jobs.flatMap(({ tagsJsonBytes }) => this.replacedTags(tagsJsonBytes));
     const tags = bounded([...lineage.tags, ...replaced]);
     setLineage(s, child, replaced.length === 0 ? this.encodedLineage : encode(LineageSchema, { ...lineage, tags }));
   }
 
   /** Returns the parent's tags for which a child has another value, in both forms that a budget's target can have. */
-  private replacedTags(job: Uint8Array): string[] {
-    const r = request.read(job);
-    const json = r.buf.subarray(r.tagsJsonStart, r.tagsJsonEnd);
+  private replacedTags(json: Uint8Array): string[] {
     if (this.tags.size === 0 || Buffer.compare(json, this.tagsJson) === 0) return [];
     const own = tagFields(this.s, json);
     return [...this.tags]
@@ -182,15 +168,10 @@ export class Inheritance {
 }
 
 /** Returns the steps and then the handlers of a job's chain, each with the tag of its field in `Chain`. */
-function stepsIn({ buf, chainStart, chainEnd }: EnqueueRequestReader) {
-  const read = (tag: number, start: number, end: number) => {
-    const { optionsStart, optionsEnd } = chainStep.read(buf, start, end);
-    return { tag, step: buf.subarray(start, end), options: buf.subarray(optionsStart, optionsEnd) };
-  };
-  const c = chain.read(buf, chainStart, chainEnd);
-  const steps = Array.from({ length: c.stepsCount }, (_, i) => read(ChainTag.steps, c.stepsStart[i], c.stepsEnd[i]));
-  if (c.hasOnFailure) steps.push(read(ChainTag.onFailure, c.onFailureStart, c.onFailureEnd));
-  if (c.hasOnExit) steps.push(read(ChainTag.onExit, c.onExitStart, c.onExitEnd));
+function stepsIn(chain: ChainReader) {
+  const steps = chain.steps.map((step): [tag: number, step: ChainStepReader] => [ChainTag.steps, step]);
+  if (chain.hasOnFailure) steps.push([ChainTag.onFailure, chain.onFailure]);
+  if (chain.hasOnExit) steps.push([ChainTag.onExit, chain.onExit]);
   return steps;
 }
 

@@ -1,5 +1,4 @@
-// The commands with which operators manage single jobs. Bulk operations run them for up to 60,000 jobs a second, so they
-// read their requests in place.
+// The commands with which operators manage single jobs. Bulk operations run them too.
 
 import { putText } from "@corvo/gen/corvo/fast/runtime.js";
 import {
@@ -11,18 +10,18 @@ import {
   RetryJobResponseTag,
 } from "@corvo/gen/corvo/v1/job_fast.js";
 import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
-import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus, runDeferred, staleLookup } from "../core/command.js";
 import { rawCommand } from "../core/feature.js";
-import { always, type RetryOptions } from "../core/hooks.js";
+import { always } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
 import { countJobMemory, replaceRequest } from "../core/memory.js";
 import { attachRecords, detachRecords } from "../core/owned-records.js";
 import {
   createQueue,
-  findJob,
+  findJobById,
   liveJobRow,
   notFound,
   notLive,
@@ -31,7 +30,7 @@ import {
   tenantOfQueue,
 } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { putJobIdField, replaceField, textOf } from "../core/tables/bytes.js";
+import { putJobIdField, replaceField } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
@@ -65,9 +64,6 @@ export const jobCommands = [
   rawCommand(Verb.DELETE, deleteJob),
 ];
 
-/** All requests that name one job have its ID in field 1. */
-const reader = new CancelJobRequestReader();
-
 /** The job that an operator's command refers to. */
 export interface TargetJob {
   /** The job's ID as the request has it. */
@@ -76,42 +72,30 @@ export interface TargetJob {
   readonly row: number;
   /** A value of `JobState`, or 0 if the job does not exist. */
   readonly state: number;
+  /** All requests that name one job have the same numbers for `job_id`, `if_state` and `note`. */
+  readonly request: CancelJobRequestReader;
 }
 
 /** Finds a command's job, either in memory or in the archive record that the leader attached to the command. */
 export function findTargetJob(s: State, c: Command): TargetJob | Refusal {
-  const { jobIdStart, jobIdEnd } = reader.read(c.buf, c.start, c.end);
-  if (jobIdEnd === jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
-  const id = textOf(c.buf, jobIdStart, jobIdEnd);
-  const row = findJob(s, c.buf, jobIdStart, jobIdEnd);
+  const request = c.read(new CancelJobRequestReader());
+  if (!request.hasJobId) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
+  const id = request.jobId;
+  const row = findJobById(s, request.jobIdBytes);
   // The job may have been retried since the leader found it in the archive. The attached record is then ignored.
   if (row === notLive && c.isDamaged) return damagedJobRefusal(s, c, id);
   const state = row >= 0 ? s.jobs.state(row) : row === notFound ? 0 : archivedState(s, c);
-  return state < 0 ? staleLookup : { id, row, state };
+  return state < 0 ? staleLookup : { id, row, state, request };
 }
 
 /** Works like `findTargetJob`, for a request with `if_state`. `done` names the action in the error, as in "held". */
 export function findExpectedJob(s: State, c: Command, done: string): TargetJob | Refusal {
   const job = findTargetJob(s, c);
   if (isRefusal(job) || job.state === 0) return job;
-  const expected = expectedStates(c);
+  const expected = job.request.ifState;
   if (expected.length === 0 || expected.includes(jobStateNames[job.state])) return job;
   const message = `Job "${job.id}" was not ${done}, because it is ${jobStateNames[job.state]} instead of ${expected.join(" or ")}.`;
   return refuse("WRONG_STATE", message, { field: "if_state" });
-}
-
-/** Returns the states that a request lists in `if_state`, which has the same field number in all requests. */
-function expectedStates(c: Command): string[] {
-  const r = reader.read(c.buf, c.start, c.end);
-  const states: string[] = [];
-  for (let i = 0; i < r.ifStateCount; i++) states.push(textOf(c.buf, r.ifStateStart[i], r.ifStateEnd[i]));
-  return states;
-}
-
-/** Uses the request's note as the reason of the newest event. */
-export function explainEvent(s: State, c: Command): void {
-  const { noteStart, noteEnd } = reader.read(c.buf, c.start, c.end);
-  s.events.setReason(c.buf, noteStart, noteEnd);
 }
 
 export function jobNotFound(job: TargetJob): Refusal {
@@ -122,8 +106,6 @@ function wrongState(message: string): Refusal {
   return refuse("WRONG_STATE", message);
 }
 
-const request = new EnqueueRequestReader();
-
 /** Makes a waiting or active job pending immediately, without resetting its attempts. */
 function bringForward(s: State, row: number): Queue {
   const { jobs } = s;
@@ -131,7 +113,7 @@ function bringForward(s: State, row: number): Queue {
   const queue = leave(s, row);
   if (jobs.state(row) === JobState.active) countRun(s, row, queue);
   endSuspension(s, row);
-  if (jobs.expireMs(row) > 0) jobs.setExpireMs(row, expiryOf(s.readRequest(row, request), s.logTimeMs));
+  if (jobs.expireMs(row) > 0) jobs.setExpireMs(row, expiryOf(s.job(row).request, s.logTimeMs));
   assign(s, row, 0);
   enter(s, row, queue, JobState.pending);
   return queue;
@@ -147,8 +129,8 @@ function retry(s: State, c: Command): Refusal | undefined {
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
-  const options = retryOptions(c);
-  const handled = s.hooks.handleRetry.first(always, s, row, options);
+  const { asNew, skipUndo, fromStep } = c.read(new RetryJobRequestReader());
+  const handled = s.hooks.handleRetry.first(always, s, row, { asNew, skipUndo, fromStep });
   if (isRefusal(handled)) return handled;
   let seq = handled?.seq ?? 0;
   if (handled === undefined && row < 0 && isFinished(state)) {
@@ -160,7 +142,7 @@ function retry(s: State, c: Command): Refusal | undefined {
       state === JobState.scheduled ||
       state === JobState.retrying ||
       state === JobState.waiting ||
-      (state === JobState.active && expectedStates(c).includes("active")) ||
+      (state === JobState.active && job.request.ifState.includes("active")) ||
       (state === JobState.held && !c.inBulk && !isHeldForReview(s, row));
     if (!isEarly) return wrongState(`job "${job.id}" cannot be retried from state "${jobStateNames[state]}"`);
     s.emitJobEvent(EventType.retried, row, bringForward(s, row));
@@ -171,15 +153,8 @@ function retry(s: State, c: Command): Refusal | undefined {
   const running = liveJobRow(s, seq);
   const hold = running === -1 ? undefined : holdsOf(s, running).at(0);
   if (hold !== undefined) putText(s.out, RetryJobResponseTag.holdReason, hold.reason || "no reason was given");
-  if (options.asNew) putJobIdField(s.out, RetryJobResponseTag.newJobId, handled!.createdMs, seq);
+  if (asNew) putJobIdField(s.out, RetryJobResponseTag.newJobId, handled!.createdMs, seq);
   return undefined;
-}
-
-const retryRequest = new RetryJobRequestReader();
-
-function retryOptions(c: Command): RetryOptions {
-  const { asNew, skipUndo, fromStepStart, fromStepEnd } = retryRequest.read(c.buf, c.start, c.end);
-  return { asNew, skipUndo, fromStep: textOf(c.buf, fromStepStart, fromStepEnd) };
 }
 
 /** Runs a dead job once more. Its attempts are not reset, so it is dead again after its next failure. */
@@ -206,32 +181,26 @@ function cancel(s: State, c: Command): Refusal | undefined {
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
-  const { force, undoAnyway } = reader.read(c.buf, c.start, c.end);
+  const { force, undoAnyway, noteBytes } = job.request;
   if (row < 0 || !mayAskToCancel(s, row))
     return wrongState(`job "${job.id}" cannot be cancelled from state "${jobStateNames[state]}"`);
   const { lastSeq } = s.events;
   const refusal = requestCancellation(s, row, { cause: CancelCause.REQUEST, force, undoAnyway });
   if (refusal !== undefined) return refusal;
-  if (s.events.lastSeq !== lastSeq) explainEvent(s, c);
+  if (s.events.lastSeq !== lastSeq) s.events.setReason(noteBytes);
   const isOver = state !== JobState.active && s.jobs.state(row) === 0;
   if (s.needsResponse) respondWithStatus(s.out, isOver ? "cancelled" : "cancelling");
   return undefined;
 }
 
-const moveRequest = new MoveJobRequestReader();
-
 /** Moves a job to the end of another queue. The job keeps its state, lease, times and unique key. */
 function move(s: State, c: Command): Refusal | undefined {
-  const r = moveRequest.read(c.buf, c.start, c.end);
-  const job = queueRefusal(s, r.buf, r.queueStart, r.queueEnd) ?? findTargetJob(s, c);
+  const name = c.read(new MoveJobRequestReader()).queueBytes;
+  const job = queueRefusal(s, name) ?? findTargetJob(s, c);
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
-  if (
-    row >= 0 &&
-    s.jobs.hasFlag(row, s.registry.linkFlags) &&
-    tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd) !== tenantOfJob(s, row)
-  )
+  if (row >= 0 && s.jobs.hasFlag(row, s.registry.linkFlags) && tenantOfQueue(s, name) !== tenantOfJob(s, row))
     return wrongState(
       `Job "${job.id}" cannot move to another namespace, because a batch, chain, parent or dependency links it to other jobs. Choose a queue in the same namespace.`,
     );
@@ -239,10 +208,9 @@ function move(s: State, c: Command): Refusal | undefined {
     return wrongState(
       `Job "${job.id}" cannot move, because it is ${jobStateNames[state]} and its workflow may resume it. Retry the workflow or let it finish, and then move the job.`,
     );
-  const notAdmitted =
-    row < 0 ? undefined : s.hooks.admitMove.first(s.jobs.flags(row), s, row, c.buf.subarray(r.queueStart, r.queueEnd));
+  const notAdmitted = row < 0 ? undefined : s.hooks.admitMove.first(s.jobs.flags(row), s, row, name);
   if (notAdmitted !== undefined) return notAdmitted;
-  const target = createQueue(s, c.buf, r.queueStart, r.queueEnd);
+  const target = createQueue(s, name);
   if (isRefusal(target)) return target;
   if (row < 0) {
     rearchive(s, c, target);
@@ -264,13 +232,11 @@ function move(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
-const priorityRequest = new ChangeJobPriorityRequestReader();
-
 /** Changes the priority of a pending or scheduled job. A pending job goes behind the other jobs of its new priority. */
 function changePriority(s: State, c: Command): Refusal | undefined {
-  const r = priorityRequest.read(c.buf, c.start, c.end);
-  if (r.priorityEnd === r.priorityStart) return refuse("REQUIRED", "priority is required", { field: "priority" });
-  const priority = priorityOf(c.buf, r.priorityStart, r.priorityEnd);
+  const r = c.read(new ChangeJobPriorityRequestReader());
+  if (!r.hasPriority) return refuse("REQUIRED", "priority is required", { field: "priority" });
+  const priority = priorityOf(r);
   const job = findTargetJob(s, c);
   if (isRefusal(job)) return job;
   const { row, state } = job;
@@ -283,11 +249,7 @@ function changePriority(s: State, c: Command): Refusal | undefined {
   const queue = leave(s, row);
   s.jobs.setPriority(row, priority);
   // The stored request changes too, so that the archive and later retries get the new priority.
-  replaceRequest(
-    s,
-    row,
-    replaceField(s.arena.view(s.jobs.request(row)), EnqueueRequestTag.priority, priorityName(priority)),
-  );
+  replaceRequest(s, row, replaceField(s.job(row).requestBytes, EnqueueRequestTag.priority, priorityName(priority)));
   enter(s, row, queue, state);
   s.hash.mix(Hashed.priority, s.jobs.seq(row), priority);
   s.emitJobEvent(EventType.priorityChanged, row, queue);
@@ -295,19 +257,18 @@ function changePriority(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
-const deleteRequest = new DeleteJobRequestReader();
-
 /** Deletes a job in any state. */
 function deleteJob(s: State, c: Command): Refusal | undefined {
   const job = findExpectedJob(s, c, "deleted");
   if (isRefusal(job)) {
-    const refusal = job.reason === "DATA_LOST" && expectedStates(c).length === 0 ? deleteLostJob(s, c) : job;
+    const refusal =
+      job.reason === "DATA_LOST" && c.read(new DeleteJobRequestReader()).ifStateCount === 0 ? deleteLostJob(s, c) : job;
     if (refusal === undefined && s.needsResponse) respondWithStatus(s.out, "deleted");
     return refusal;
   }
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
-  if (needsForce(s, row < 0 ? archivedJob : row) && !deleteRequest.read(c.buf, c.start, c.end).force) {
+  if (needsForce(s, row < 0 ? archivedJob : row) && !c.read(new DeleteJobRequestReader()).force) {
     const message = `Job "${job.id}" is part of an unfinished workflow. Cancel the workflow so that it rolls back, or delete the job with "force" (corvo job delete --force), which runs none of its undos.`;
     return refuse("WRONG_STATE", message, { field: "force" });
   }

@@ -1,11 +1,11 @@
 // Copies the options of a job by descriptor, so that a new field of `EnqueueRequest` survives an export, an import and a
-// replay, and appears in `GetJob`, without any code there. Retries and schedules reuse the whole stored request.
+// replay without any code there. Retries and schedules reuse the whole stored request.
 
 import { type DescField, type JsonObject, toJson } from "@bufbuild/protobuf";
-import { putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { type EnqueueRequest, EnqueueRequestSchema, JobOptionsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { withRestFlow } from "@corvo/protocol";
-import { decode, fieldEnd, varintAt } from "../core/tables/bytes.js";
+import { decode, putFieldsExcept } from "../core/tables/bytes.js";
 
 const timingFields = [
   ...[
@@ -44,17 +44,11 @@ export const restartedOptions = EnqueueRequestSchema.fields.filter(
     ["tags_json", "priority", "agent", "unique_key", "creator"].includes(name),
 );
 
-const selected = new Writer(1024);
-
 /** Decodes some fields of a stored request, and skips the others. */
 function decodeFields(request: Uint8Array, fields: readonly DescField[]): EnqueueRequest {
-  selected.reset();
-  for (let at = 0, end = 0; at < request.length; at = end) {
-    end = fieldEnd(request, at, request.length);
-    const number = varintAt(request, at) >>> 3;
-    if (fields.some((field) => field.number === number)) putRaw(selected, request, at, end);
-  }
-  return decode(EnqueueRequestSchema, selected.copy());
+  const selected = new Writer(256);
+  putFieldsExcept(selected, request, (tag) => !fields.some(({ number }) => number === tag >>> 3));
+  return decode(EnqueueRequestSchema, selected.view());
 }
 
 /** Returns the values of some fields of a stored request, for use in another message that has the same fields. */

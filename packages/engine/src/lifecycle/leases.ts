@@ -34,7 +34,7 @@ export function isStaleLease(s: State, row: number, claim: LeaseClaim, workerSta
   if (claim.workerIdEnd > claim.workerIdStart)
     return !heldBy(s, row, claim.buf, claim.workerIdStart, claim.workerIdEnd);
   if (workerEnd > workerStart) return !heldBy(s, row, claim.buf, workerStart, workerEnd);
-  return claim.attempt === 0 && jobs.document(row) !== 0 && readDocument(s, row).leaseLost !== 0;
+  return claim.attempt === 0 && readDocument(s, row).leaseLost !== 0;
 }
 
 function heldBy(s: State, row: number, buf: Uint8Array, start: number, end: number): boolean {

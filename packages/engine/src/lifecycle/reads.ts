@@ -7,6 +7,7 @@ import { staleLookup } from "../core/command.js";
 import { contentDigest } from "../core/digest.js";
 import { always } from "../core/hooks.js";
 import { checkInvariants, examine } from "../core/invariants.js";
+import { readArchivedJob } from "../core/job-view.js";
 import { hasOthers, memoryRefusal } from "../core/memory.js";
 import { type MemoryCause, memoryCause } from "../core/memory-cause.js";
 import type { ValueRange } from "../core/read-values.js";
@@ -14,7 +15,7 @@ import type { SlotsOf } from "../core/reasons.js";
 import { largeQueueRefusal } from "../core/reserve.js";
 import {
   canAccess,
-  findJob,
+  findJobById,
   findQueueNamed,
   findSeq40,
   isVisible,
@@ -55,18 +56,9 @@ import {
 } from "./damaged-jobs.js";
 import { type Explanation, explain } from "./explain.js";
 import { textBytes } from "./fetch.js";
+import { archivedQueue, type QueriedJob, queryEndedJob, queryFinishedJob, queryLiveJob } from "./queried-job.js";
 import { takeValuesAhead } from "./read-ahead.js";
 import { type HeldJob, type HeldPage, heldJobs, heldQueues } from "./read-held.js";
-import {
-  archivedQueue,
-  archivedRecord,
-  endedRecord,
-  type JobBrief,
-  type JobRecord,
-  jobBrief,
-  liveRecord,
-  traceparentOf,
-} from "./read-jobs.js";
 import {
   type MeasuredQueue,
   measuredQueues,
@@ -93,8 +85,6 @@ export interface ParsedId {
 const liveBytesMax = 1024 * 1024;
 /** One call of `liveFrom` looks at no more than this many rows, including free rows and those of other tenants. */
 const liveRowsMax = 10_000;
-
-const jobRequest = new CancelJobRequestReader();
 
 export class JobReads {
   constructor(
@@ -381,15 +371,14 @@ export class JobReads {
     body: Uint8Array,
     caller?: { flags: number; namespace: string; queueScope?: string },
   ): number | undefined {
+    let jobId: Uint8Array;
     try {
-      jobRequest.read(body, 0, body.length);
+      jobId = new CancelJobRequestReader().read(body).jobIdBytes;
     } catch {
       return undefined; // The request is rejected when it is applied.
     }
     const tenant = caller ? tenantNamed(this.state, caller.flags, caller.namespace, caller.queueScope) : this.tenant;
-    return findJob(this.state, body, jobRequest.jobIdStart, jobRequest.jobIdEnd, tenant) === notLive
-      ? this.state.foundSeq
-      : undefined;
+    return findJobById(this.state, jobId, tenant) === notLive ? this.state.foundSeq : undefined;
   }
 
   /** Reports whether a command runs a finished job again. The leader must then also look up `dependenciesOfRecord`. */
@@ -406,15 +395,16 @@ export class JobReads {
   }
 
   /** Reads an unfinished job, or returns undefined if there is none with this ID. */
-  findLive(id: ParsedId): JobRecord | undefined {
+  findLive(id: ParsedId): QueriedJob | undefined {
     const row = this.rowOf(id);
-    return row < 0 ? undefined : liveRecord(this.state, this.tenant, row);
+    return row < 0 ? undefined : queryLiveJob(this.state, this.tenant, row);
   }
 
   /** Returns an unfinished job's W3C trace context, if it has one. The bytes are valid until the next command. */
   traceparentOfLive(id: ParsedId): Uint8Array | undefined {
     const row = this.rowOf(id);
-    return row < 0 ? undefined : traceparentOf(this.state, row);
+    const request = row < 0 ? undefined : this.state.job(row).request;
+    return request?.hasTraceparent ? request.traceparentBytes : undefined;
   }
 
   /** Returns the queue of an unfinished job, without reading the whole job. */
@@ -435,15 +425,17 @@ export class JobReads {
   }
 
   /** Reads an archived job. Returns undefined if the job was deleted or retried, or has a newer record. */
-  readArchived(bytes: Uint8Array, place: ArchivePlace): JobRecord | undefined {
-    return archivedRecord(this.state, this.tenant, bytes, place);
+  readArchived(bytes: Uint8Array, place: ArchivePlace): QueriedJob | undefined {
+    const record = readArchivedJob(bytes);
+    const queue = archivedQueue(this.state, this.tenant, record, place);
+    return queue && queryFinishedJob(this.state, this.tenant, queue, record);
   }
 
   /**
    * Reads an archived job even if its record is outdated. It ignores the tenant, so only the server itself may use it.
    */
-  readEnded(bytes: Uint8Array): JobRecord | undefined {
-    return endedRecord(this.state, bytes);
+  readEnded(bytes: Uint8Array): QueriedJob | undefined {
+    return queryEndedJob(this.state, bytes);
   }
 
   /** Reports whether the unfinished job with this sequence number refers to the value at this place. */
@@ -533,12 +525,12 @@ export class JobReads {
 
   /** Reports whether an archive record is current and belongs to the tenant. */
   ownsArchived(bytes: Uint8Array, place: ArchivePlace): boolean {
-    return archivedQueue(this.state, this.tenant, bytes, place) !== undefined;
+    return archivedQueue(this.state, this.tenant, readArchivedJob(bytes), place) !== undefined;
   }
 
   /** Returns the queue of an archived job, without reading the whole job. */
   queueOfArchived(bytes: Uint8Array, place: ArchivePlace): string | undefined {
-    const queue = archivedQueue(this.state, this.tenant, bytes, place);
+    const queue = archivedQueue(this.state, this.tenant, readArchivedJob(bytes), place);
     return queue && nameFor(this.tenant, queue);
   }
 
@@ -699,15 +691,15 @@ export class JobReads {
    * Reads up to `max` of the tenant's unfinished jobs, starting at a row. It can return fewer jobs, or none, if they
    * are large or far apart. Continue at the row `next` until that is undefined.
    */
-  liveFrom(row: number, max: number): { jobs: JobRecord[]; next: number | undefined } {
+  liveFrom(row: number, max: number): { jobs: QueriedJob[]; next: number | undefined } {
     const s = this.state;
-    const jobs: JobRecord[] = [];
+    const jobs: QueriedJob[] = [];
     let at = row;
     const end = Math.min(s.jobs.rows, row + liveRowsMax);
     for (let bytes = 0; at < end && jobs.length < max && bytes < liveBytesMax; at++) {
       if (s.jobs.state(at) === 0 || !isVisible(s, at)) continue;
       if (!canAccess(this.tenant, s.queues.of(s.jobs.queue(at)))) continue;
-      jobs.push(liveRecord(s, this.tenant, at));
+      jobs.push(queryLiveJob(s, this.tenant, at));
       bytes += textBytes(s, at);
     }
     return { jobs, next: at < s.jobs.rows ? at : undefined };
@@ -716,12 +708,6 @@ export class JobReads {
   /** Checks the whole state, and throws `InvariantBroken` if anything is inconsistent. Tests use it. */
   checkInvariants(): void {
     checkInvariants(this.state);
-  }
-
-  /** Returns a summary of an unfinished job, or undefined if there is none with this ID. */
-  briefOfLive(id: ParsedId): JobBrief | undefined {
-    const row = this.rowOf(id);
-    return row < 0 ? undefined : jobBrief(this.state, this.tenant, row);
   }
 
   /** Returns when the lease of a job expires, or 0 if the job is not active. */

@@ -5,12 +5,12 @@ import { ReleaseRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { type Command, respondWithStatus } from "../core/command.js";
-import { changeDocument, type DocumentEdit, edit, readFacts } from "../core/document.js";
+import { changeDocument, DocumentEdit, editWithCheckpoint } from "../core/document.js";
 import { noteBytesMax } from "../core/limits.js";
 import { assign, enter, enterFirst, leave } from "../core/lists.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { cutText, encodeUtf8, noBytes, textOf } from "../core/tables/bytes.js";
+import { encodeUtf8, textOf, truncateText } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import { memoryNeedOf } from "../core/tables/memory-lines.js";
@@ -20,39 +20,33 @@ import { endJob, settledState } from "./finish.js";
 import { applyReports, isStaleLease, staleFence, timeLimitOf } from "./leases.js";
 import { endReportedLease, stopCauseOf } from "./stopping.js";
 
-const reader = new ReleaseRequestReader();
-
 /**
  * Returns an active job to the front of its priority, or delays it by `delay_ms`, without counting the attempt. With
  * `count_attempt`, the attempt counts and the job goes to the back. With `cancel`, the job is cancelled instead.
  */
 export function release(s: State, c: Command): Refusal | undefined {
-  const r = reader.read(c.buf, c.start, c.end);
-  if (r.jobIdEnd === r.jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
+  const r = c.read(new ReleaseRequestReader());
+  if (!r.hasJobId) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
   const { jobs } = s;
-  const row = findClaimedJob(s, c.buf, r.jobIdStart, r.jobIdEnd);
-  const id = (): string => textOf(c.buf, r.jobIdStart, r.jobIdEnd);
+  const row = findClaimedJob(s, r.jobIdBytes);
   if (row < 0 || jobs.state(row) !== JobState.active) endReportedLease(s, r);
-  if (row === notFound) return refuse("NOT_FOUND", `job ${id()} not found`);
-  if (row < 0 || jobs.state(row) !== JobState.active) return refuse("WRONG_STATE", `job ${id()} is not active`);
-  if (isStaleLease(s, row, r)) return staleFence(s, id(), r);
+  if (row === notFound) return refuse("NOT_FOUND", `job ${r.jobId} not found`);
+  if (row < 0 || jobs.state(row) !== JobState.active) return refuse("WRONG_STATE", `job ${r.jobId} is not active`);
+  if (isStaleLease(s, row, r)) return staleFence(s, r.jobId, r);
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
   if (!r.cancel && r.delayMs <= 0 && isStuckAtTimeLimit(s, row)) {
-    const failure = Object.assign(edit.clear(noBytes), { kind: FailureKind.TIME_LIMIT });
+    const failure = Object.assign(new DocumentEdit(), { kind: FailureKind.TIME_LIMIT });
     failure.error = encodeUtf8(timeLimitOf(s, row)!.error);
     failAttempt(s, row, failure, {});
     if (s.needsResponse) respondWithStatus(s.out, "released");
     return undefined;
   }
-  if (s.level >= 2 && r.unknownHistory) {
-    const reason = textOf(r.buf, r.reasonStart, cutText(r.buf, r.reasonStart, r.reasonEnd, noteBytesMax));
-    s.hooks.handingBack.each(jobs.flags(row), s, row, reason);
-  }
-  const change = changeOf(s, row, r);
+  const reason = truncateText(r.reasonBytes, noteBytesMax).slice();
+  if (s.level >= 2 && r.unknownHistory) s.hooks.handingBack.each(jobs.flags(row), s, row, textOf(reason));
+  const change = changeOf(s, row, r, reason);
   if (!r.cancel) s.emitJobEvent(EventType.released, row, returnToQueue(s, row, change, r));
-  if (!r.cancel || endJob(s, row, { state: JobState.cancelled, change }))
-    s.events.setReason(change.facts!.releaseReason);
+  if (!r.cancel || endJob(s, row, { state: JobState.cancelled, change })) s.events.setReason(reason);
   if (!s.needsResponse) return undefined;
   const isCancelled = r.cancel && settledState(s, row, JobState.cancelled) === "cancelled";
   respondWithStatus(s.out, isCancelled ? "cancelled" : "released");
@@ -72,15 +66,14 @@ function isAskedFor(s: State, row: number): boolean {
 }
 
 /** Collects the new checkpoint, the reason for the release and the number of releases. */
-function changeOf(s: State, row: number, r: ReleaseRequestReader): DocumentEdit {
-  const change = edit.clear(r.buf);
-  change.checkpointStart = r.checkpointJsonStart;
-  change.checkpointEnd = r.checkpointJsonEnd;
-  if (r.cancel) change.report = r;
-  const facts = (change.facts = readFacts(s, row));
-  if (r.cancel) facts.cancelCause ||= CancelCause.HANDLER;
-  else if (!r.unstarted && !isAskedFor(s, row)) facts.releases++;
-  facts.releaseReason = r.buf.slice(r.reasonStart, cutText(r.buf, r.reasonStart, r.reasonEnd, noteBytesMax));
+function changeOf(s: State, row: number, r: ReleaseRequestReader, releaseReason: Uint8Array): DocumentEdit {
+  const { cancelCause, releases } = s.job(row).document;
+  const change = editWithCheckpoint(r);
+  change.setFacts({ releaseReason });
+  if (r.cancel) {
+    change.report = r;
+    change.setFacts({ cancelCause: cancelCause || CancelCause.HANDLER });
+  } else if (!r.unstarted && !isAskedFor(s, row)) change.setFacts({ releases: releases + 1 });
   return change;
 }
 

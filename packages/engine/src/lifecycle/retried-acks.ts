@@ -11,21 +11,19 @@ import {
 import { Verb } from "@corvo/protocol";
 import type { Command } from "../core/command.js";
 import { noteBytesMax } from "../core/limits.js";
-import { cutText, fieldEnd } from "../core/tables/bytes.js";
+import { fieldEnd, truncateText } from "../core/tables/bytes.js";
 import { sameBytes } from "../core/tables/hash-index.js";
 
 /** This is not valid UTF-8, so no reason can look like it. */
 const marker = Uint8Array.of(0xff);
-const ack = { request: new AckRequestReader(), tag: AckResponseTag.holdReason };
-const commit = { request: new CommitRequestReader(), tag: CommitResponseTag.holdReason };
 
 /** Converts a command's response to the form in which it is stored, or back. Most responses have only one form. */
 export function convertResponse(c: Command, response: Uint8Array, to: "stored" | "sent"): Uint8Array {
   if (response.length === 0 || (c.verb !== Verb.ACK && c.verb !== Verb.COMMIT)) return response;
-  const { request, tag } = c.verb === Verb.ACK ? ack : commit;
-  const { buf, holdReasonStart, holdReasonEnd } = request.read(c.buf, c.start, c.end);
-  if (holdReasonEnd === holdReasonStart) return response;
-  const reason = buf.subarray(holdReasonStart, cutText(buf, holdReasonStart, holdReasonEnd, noteBytesMax));
+  const request = c.verb === Verb.ACK ? c.read(new AckRequestReader()) : c.read(new CommitRequestReader());
+  if (!request.hasHoldReason) return response;
+  const tag = (c.verb === Verb.ACK ? AckResponseTag : CommitResponseTag).holdReason;
+  const reason = truncateText(request.holdReasonBytes, noteBytesMax);
   const [before, after] = to === "stored" ? [reason, marker] : [marker, reason];
   const [field, w] = [new Writer(256), new Writer(256)];
   putBytes(field, tag, before);

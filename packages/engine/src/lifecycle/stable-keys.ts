@@ -5,7 +5,6 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { hashParts } from "@corvo/protocol";
 import type { State } from "../core/state.js";
-import { textOf } from "../core/tables/bytes.js";
 
 /**
  * What has made Corvo create a job. The parts must be the same whenever this work is created, and different for all other
@@ -26,9 +25,9 @@ export function keyOfCause(...cause: Cause): string {
   return `key_${hashParts(cause).slice(0, keyDigits)}`;
 }
 
+/** The reader is shared, because every step needs the key. */
 const request = new EnqueueRequestReader();
 
 export function stableKeyOf(s: State, row: number): string {
-  const { buf, stableKeyStart, stableKeyEnd } = s.readRequest(row, request);
-  return textOf(buf, stableKeyStart, stableKeyEnd) || s.jobId(row);
+  return s.readRequest(row, request).stableKey || s.jobId(row);
 }

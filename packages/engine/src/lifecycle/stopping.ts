@@ -9,12 +9,12 @@ import { create } from "@bufbuild/protobuf";
 import { RevokedLeaseSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, limits } from "@corvo/protocol";
-import { readDocument, updateFacts } from "../core/document.js";
+import { updateFacts } from "../core/document.js";
 import { defineFeature, jobFlag, onTimer, perEngine } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { behindOwnLease, park, timesParked, unpark } from "../core/lists.js";
 import { formatTime, type Reason, ReasonCode } from "../core/reasons.js";
-import { canAccess, findJob, isVisible, liveJobRow } from "../core/resolve.js";
+import { canAccess, findJobById, isVisible, liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { defineTable, type RowIn } from "../core/table.js";
 import { numericKey, textOf } from "../core/tables/bytes.js";
@@ -115,7 +115,7 @@ export function revokeLease(s: State, row: number, cause: StopCause): void {
   const { jobs } = s;
   if (jobs.state(row) !== JobState.active || !isVisible(s, row)) return;
   interruptWorker(s, row);
-  if (readDocument(s, row).leaseLost === 0) updateFacts(s, row, { leaseLost: 1 });
+  if (s.job(row).document.leaseLost === 0) updateFacts(s, row, { leaseLost: 1 });
   const queue = s.queueOfJob(row);
   const lease = timeLimitRequest(s, row) ?? addRequest(s, row, s.servingMs);
   // The grace period may already be running, because of the time limit.
@@ -142,17 +142,16 @@ export function renewRevokedLease(lease: StopRequest, expiresMs: number): void {
   lease.dueMs = lease.expiresMs + 1;
 }
 
-/** Finds the revoked lease that a request refers to. `idStart` and `idEnd` locate the job's ID in the claim's buffer. */
+/** Finds the revoked lease that a request refers to. */
 export function findRevokedLease(
   s: State,
-  idStart: number,
-  idEnd: number,
+  jobId: Uint8Array,
   claim: LeaseClaim,
   workerStart = 0,
   workerEnd = 0,
 ): StopRequest | undefined {
   s.foundSeq = 0;
-  findJob(s, claim.buf, idStart, idEnd);
+  findJobById(s, jobId);
   const lease = revokedLeaseOf(s, s.foundSeq);
   if (lease?.createdMs !== s.foundCreatedMs || !isClaimed(lease, claim, workerStart, workerEnd)) return undefined;
   const queue = s.queueBySerial(lease.queue);
@@ -175,11 +174,11 @@ function isClaimed(lease: StopRequest, claim: LeaseClaim, workerStart: number, w
  */
 export function endReportedLease(
   s: State,
-  report: LeaseClaim & { jobIdStart: number; jobIdEnd: number },
+  report: LeaseClaim & { jobIdBytes: Uint8Array },
   workerStart = 0,
   workerEnd = 0,
 ): void {
-  const lease = findRevokedLease(s, report.jobIdStart, report.jobIdEnd, report, workerStart, workerEnd);
+  const lease = findRevokedLease(s, report.jobIdBytes, report, workerStart, workerEnd);
   if (lease !== undefined && s.guard === undefined) endRevokedLease(s, lease);
 }
 

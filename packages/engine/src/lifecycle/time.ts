@@ -2,9 +2,8 @@
 // records in the log when its system clock was set.
 
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isWorkSpent } from "../core/command.js";
-import { edit } from "../core/document.js";
+import { DocumentEdit } from "../core/document.js";
 import { always } from "../core/hooks.js";
 import { tickJobsMax } from "../core/limits.js";
 import { enterFirst, leave, makePending } from "../core/lists.js";
@@ -83,7 +82,7 @@ function endLease(s: State, row: number): void {
     if (worker !== undefined) s.events.setAttempt(jobs.attempt(row), worker);
   }
   const text = timedOut === undefined ? leaseText : encodeUtf8(timedOut);
-  const change = edit.clear(text);
+  const change = new DocumentEdit();
   change.error = text;
   change.kind = timedOut === undefined ? FailureKind.LEASE_EXPIRED : FailureKind.TIME_LIMIT;
   interruptWorker(s, row);
@@ -107,7 +106,7 @@ function expire(s: State, row: number): void {
 export function failWaitingJob(s: State, row: number, kind: FailureKind, error: Uint8Array): void {
   const { jobs } = s;
   jobs.keep(row);
-  const change = edit.clear(error);
+  const change = new DocumentEdit();
   change.failure = true;
   change.kind = kind;
   change.attempt = jobs.attempt(row);
@@ -123,8 +122,6 @@ export function nextTimerMs(s: State): number {
   const servingMs = Math.min(s.leases.nextMs + 1, s.entities.servingDue.nextMs);
   return Math.min(servingMs + s.pausedMs, s.due.nextMs, s.expiries.nextMs + 1, s.entities.due.nextMs);
 }
-
-const request = new EnqueueRequestReader();
 
 /**
  * Shifts log time after the leader's clock was set by `ms`. Running durations keep their remaining length: back-offs,
@@ -195,5 +192,5 @@ function moveJobs(s: State, ms: number): void {
  * Reports whether a job waits for a duration instead of a point in time. A job that has run can only have been snoozed.
  */
 function isDelayed(s: State, row: number): boolean {
-  return s.jobs.startedMs(row) !== 0 || s.readRequest(row, request).delayMs > 0;
+  return s.jobs.startedMs(row) !== 0 || s.job(row).request.delayMs > 0;
 }

@@ -1,9 +1,5 @@
-// The jobs that belong to workflows. Other jobs count on them, for an outcome or for an undo, so they end by finishing.
-// Whatever would remove one instead asks here, and goes ahead only if a person has forced it.
-
-import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { readDocument } from "../core/document.js";
 import { jobFlag, perEngine } from "../core/feature.js";
+import type { ArchivedJob } from "../core/job-view.js";
 import { isVisible, liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { JobState } from "../core/tables/job-table.js";
@@ -39,7 +35,7 @@ function isMarked({ jobs }: State, row: number, flag = inStartedWorkflow): boole
 
 /** Reports whether a job is a detached child without steps, whose parent has finished and so cannot wait for it. */
 function isOnItsOwn(s: State, row: number): boolean {
-  const d = readDocument(s, row);
+  const d = s.job(row).document;
   return d.detached !== 0 && liveJobRow(s, lineageIn(d).ancestors.at(-1) ?? 0) === -1 && !isWorkflow(s, row);
 }
 
@@ -69,16 +65,14 @@ export function hasPendingUndo(s: State, queue: Queue): boolean {
   return false;
 }
 
-const document = new JobDocumentReader();
-
 /**
  * Reports whether only force may delete a job. `job` is the row of an unfinished job, or the record of a finished one. A
  * dead or cancelled job belongs to its workflow until that has finished, because a retry may resume it.
  */
-export function needsForce(s: State, job: number | ArchivedJobReader): boolean {
+export function needsForce(s: State, job: number | ArchivedJob): boolean {
   if (typeof job === "number") return isMarked(s, job) && !isOnItsOwn(s, job);
   if ((job.jobFlags & inStartedWorkflow) === 0 || job.state === JobState.completed) return false;
-  const d = document.read(job.buf, job.documentStart, job.documentEnd);
-  const ancestors = d.parentStepEnd === 0 || d.detached ? [] : lineageIn(d).ancestors;
+  const d = job.document;
+  const ancestors = !d.hasParentStep || d.detached ? [] : lineageIn(d).ancestors;
   return ancestors.map((seq) => liveJobRow(s, seq)).some((row) => row !== -1 && isMarked(s, row));
 }

@@ -81,10 +81,11 @@ export const topics: Partial<Record<LiveTopic, Topic>> = {
       for (const { queue, jobs } of reads.heldQueues()) yield [field.heldQueues, { queue, jobs: BigInt(jobs) }];
       for (const { id } of page) {
         const record = reads.findLive(parseJobId(id)!);
+        const hold = record?.holds.at(0);
         // The job may have been approved since it was listed.
-        if (!record?.holds.length) continue;
+        if (record === undefined || hold === undefined) continue;
         const summary = jobSummary(record, deps.replica.engine.level);
-        if (record.holds[0].kind === HoldKind.QUESTION) summary.why = firstReason(deps, call, id);
+        if (hold.kind === HoldKind.QUESTION) summary.why = firstReason(deps, call, id);
         yield [field.heldJobs, summary];
       }
     },

@@ -1,7 +1,7 @@
 // Describes the dependencies of a job for `GetJob` and `GetDependencies`.
-import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { JobRecord } from "@corvo/engine";
-import type { JobDependencySchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { create } from "@bufbuild/protobuf";
+import type { QueriedJob } from "@corvo/engine";
+import { type JobDependency, JobDependencySchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { readsOf } from "../../rpc/context.js";
@@ -9,13 +9,11 @@ import type { RpcDeps } from "../../rpc/deps.js";
 import { findJob, isDataLost } from "../../rpc/find-job.js";
 import { stateName } from "../../util/messages.js";
 
-type Dependency = MessageInitShape<typeof JobDependencySchema> & { met: boolean };
-
 /**
  * Returns the jobs that `record` depends on, each with its state. If a dependency is not yet met, its entry also gives
  * the reason. The list is empty for a finished job.
  */
-export async function dependencies(deps: RpcDeps, call: Call, record: JobRecord): Promise<Dependency[]> {
+export async function dependencies(deps: RpcDeps, call: Call, record: QueriedJob): Promise<JobDependency[]> {
   const reads = readsOf(deps, call);
   const stateOf = async (jobId: string): Promise<number | undefined> => {
     const id = parseJobId(jobId);
@@ -23,7 +21,7 @@ export async function dependencies(deps: RpcDeps, call: Call, record: JobRecord)
     // would take too long.
     return (id && reads.stateOfLive(id)) ?? (await findJob(deps, call, jobId))?.state;
   };
-  const one = async (jobId: string): Promise<Dependency> => {
+  const one = async (jobId: string): Promise<JobDependency> => {
     const found = await stateOf(jobId).catch((cause) => {
       // If the dependency's record was lost through disk damage, report it as missing, so that the job that depends on
       // it can still be read.
@@ -32,9 +30,9 @@ export async function dependencies(deps: RpcDeps, call: Call, record: JobRecord)
     });
     const state = found === undefined ? "missing" : stateName(found);
     const met = record.waits === 0 || !reads.stillWaits(record, jobId);
-    return { jobId, state, met, reason: met ? "" : reasonOf(jobId, state) };
+    return create(JobDependencySchema, { jobId, state, met, reason: met ? "" : reasonOf(jobId, state) });
   };
-  return await Promise.all(record.dependsOn.map(one));
+  return await Promise.all(record.request.dependsOn.map(one));
 }
 
 function reasonOf(jobId: string, state: string): string {

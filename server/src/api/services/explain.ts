@@ -136,7 +136,7 @@ async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reas
   reason.remedy = { action: refusal ? RemedyAction.LIST_STEPS : RemedyAction.RETRY, jobId };
   if (refusal?.reason === "DEADLOCK") reason.remedy = "remedy" in refusal ? (refusal.remedy as Remedy) : undefined;
   const child = refusal?.field === "job_id" ? await findJob(deps, call, jobId) : undefined;
-  const parent = child && (await findJob(deps, call, child.parentId));
+  const parent = child && (await findJob(deps, call, child.request.parentId));
   if (child === undefined || parent === undefined) return;
   if (jobStateNames[child.state] === "completed") reason.remedy = { action: RemedyAction.LIST_STEPS, jobId: parent.id };
   else if (parent.endedIndex === 0 || depth === parentsMax)
@@ -162,7 +162,7 @@ async function explainFinished(deps: ServiceDeps, call: Call, jobId: string): Pr
   if (job === undefined || job.endedIndex === 0) return undefined;
   const state = jobStateNames[job.state];
   const atMs = job.completedMs || job.cancelledMs || job.failedMs;
-  const isByHandler = state === "cancelled" && job.cancelCause === CancelCause.HANDLER;
+  const isByHandler = state === "cancelled" && job.document.cancelCause === CancelCause.HANDLER;
   const detail = state === "dead" || isByHandler ? (job.failures.at(-1)?.error ?? "") : "";
   const ending = state === "dead" ? "failed permanently" : `was ${state}${isByHandler ? " by its own handler" : ""}`;
   const reason: Reason = {
@@ -172,9 +172,10 @@ async function explainFinished(deps: ServiceDeps, call: Call, jobId: string): Pr
     atMs,
     detail: detail.slice(0, 1024),
   };
-  if (job.resultError !== "") {
-    reason.message += ` Its work was done, but its result could not be stored: ${job.resultError.slice(0, 200)}`;
-    reason.detail = job.resultError.slice(0, 1024);
+  const resultError = job.document.resultErrorText;
+  if (resultError !== "") {
+    reason.message += ` Its work was done, but its result could not be stored: ${resultError.slice(0, 200)}`;
+    reason.detail = resultError.slice(0, 1024);
   }
   // A retry would repeat the work of a completed job. A handler that cancels its job has decided that it must not run
   // again, for example because Celery has enqueued the next try as a new job.

@@ -1,30 +1,10 @@
 // Looks up jobs by ID or by key, both unfinished jobs in memory and finished jobs in the archive. RPCs that change a job go
 // directly to the engine, some after a check that the job is still as the caller saw it.
 
-import { copiedOptions, type JobRecord, payloadLengthOf, readOptions } from "@corvo/engine";
-import {
-  type FindJobRequest,
-  type Job,
-  JobErrorSchema,
-  JobSchema,
-  JobService,
-  JobState,
-} from "@corvo/gen/corvo/v1/job_pb.js";
-import { detailOptions, listedOptions } from "@corvo/gen/corvo/v1/option_masks.js";
-import { type JobSummary, JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import {
-  errorCause,
-  errorCauseOfLevel1,
-  errorWordsOfLevel1,
-  firstLine,
-  isRefusal,
-  limits,
-  parseJobId,
-  quoted,
-  toMessage,
-} from "@corvo/protocol";
+import { jobMessage, type QueriedJob, summaryMessage, valueLength } from "@corvo/engine";
+import { type FindJobRequest, type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
+import { decodeUtf8, isRefusal, limits, parseJobId, quoted } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
 import { readsOf } from "../../rpc/context.js";
 import { findWholeJob, isDataLost, jobNotFound, warnOfDamage } from "../../rpc/find-job.js";
@@ -90,7 +70,7 @@ async function readJobs(
   call: Call,
   jobIds: readonly string[],
   bytesMax: number,
-  isWanted: (record: JobRecord) => boolean = () => true,
+  isWanted: (record: QueriedJob) => boolean = () => true,
 ) {
   const jobs: Job[] = [];
   const failures: { jobId: string; error: RpcError }[] = [];
@@ -103,9 +83,10 @@ async function readJobs(
       const record = await findWholeJob(deps, call, jobId);
       if (record === undefined) throw jobNotFound(jobId);
       if (!isWanted(record)) continue;
-      bytes += textBytes(record);
+      const job = await fullJob(deps, call, record);
+      bytes += textBytes(job);
       if (bytes > bytesMax && jobs.length > 0) break;
-      jobs.push(await fullJob(deps, call, record));
+      jobs.push(job);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
       failures.push({ jobId, error });
@@ -117,7 +98,7 @@ async function readJobs(
 /** Reads as many of the jobs that have ended a wait as fit into a response. */
 async function awaitedJobs(deps: ServiceDeps, call: Call, jobIds: readonly string[], states: readonly JobState[]) {
   // A job may have been retried, or have moved on, since it ended the wait.
-  const isWanted = ({ state }: JobRecord) => finishedStates.includes(state) || states.includes(state);
+  const isWanted = ({ state }: QueriedJob) => finishedStates.includes(state) || states.includes(state);
   await deps.readTurns.next(call);
   const { jobs, failures } = await readJobs(deps, call, jobIds, partialBytesMax, isWanted);
   const errors = failures
@@ -147,83 +128,34 @@ async function jobsWithIds(deps: ServiceDeps, call: Call, jobIds: readonly strin
   return { jobs, damagedJobIds: failures.filter(({ error }) => isDataLost(error)).map(({ jobId }) => jobId) };
 }
 
-function textBytes(r: JobRecord): number {
-  const documents = [r.payload, r.tags, r.progress, r.checkpoint, r.result, r.chainConfig];
-  const errors = r.failures.flatMap(({ error, backtrace }) => [error, backtrace]);
-  const artifacts = (r.artifacts ?? []).flatMap(({ name, url }) => [name, url]);
-  const undone = r.undoing?.resultJson ?? "";
-  return [...documents, ...errors, ...artifacts, undone].reduce((sum, text) => sum + text.length, 0);
+function textBytes(job: Job): number {
+  const texts = [job.payloadJson, job.tagsJson, job.progressJson, job.checkpointJson, job.resultJson];
+  texts.push(job.chainConfigJson, job.undoing?.resultJson ?? "");
+  for (const { error, backtrace } of job.errors) texts.push(error, backtrace);
+  for (const { name, url } of job.artifacts) texts.push(name, url);
+  return texts.reduce((sum, text) => sum + Buffer.byteLength(text), 0);
 }
 
-/**
- * The enqueue options that `GetJob` includes in its response. To include another option, add a field to the `Job`
- * message with the same name and type as the field in `EnqueueRequest`.
- */
-const shownOptions = [...copiedOptions, EnqueueRequestSchema.field.creator].filter(
-  ({ localName }) => localName in JobSchema.field,
-);
-
-/**
- * Builds the API's `Job` message from a stored job, including the job's errors and the dependencies that it is still
- * waiting for.
- */
-async function fullJob(deps: ServiceDeps, call: Call, record: JobRecord): Promise<Job> {
-  const { id: jobId, failures, failuresTotal, waits } = record;
-  const firstErrorId = failuresTotal - failures.length + 1;
-  return toMessage(JobSchema, {
-    ...readOptions(record.request, shownOptions),
-    ...record,
-    errors: failures.map((one, i) =>
-      toMessage(JobErrorSchema, { ...one, id: firstErrorId + i, jobId, createdMs: one.atMs }),
-    ),
-    waitingFor: waits > 0 ? (await dependencies(deps, call, record)).filter(({ met }) => !met) : [],
-    artifacts: record.artifacts,
-    options: detailOptions(new EnqueueRequestReader().read(record.request)),
-  });
+/** Builds the API's `Job` message, with the dependencies that the job is still waiting for. */
+async function fullJob(deps: ServiceDeps, call: Call, record: QueriedJob): Promise<Job> {
+  const job = jobMessage(record);
+  if (record.waits > 0) job.waitingFor = (await dependencies(deps, call, record)).filter(({ met }) => !met);
+  return job;
 }
-
-const lastErrorCharsMax = 256;
-const summaryOptions = copiedOptions.filter(({ localName }) => localName in JobSummarySchema.field);
 
 /** A dashboard polls hundreds of summaries every two seconds, so it reads a larger payload only when it shows that. */
 const polledPayloadBytesMax = 256 * 1024;
 
 /** Builds the `JobSummary` message for a job, which is the short form that the dashboard polls. */
-export function jobSummary(record: JobRecord, level: number): JobSummary {
-  const payloadOmitted = payloadLengthOf(record) > polledPayloadBytesMax;
-  const last = record.failures.at(-1);
-  const holds = record.state === JobState.HELD ? record.holds : [];
-  // `record` loads its checkpoint and result lazily, and the summary needs neither. We use `Object.create` because a
-  // spread would load both.
-  const summary = Object.assign(Object.create(record) as JobRecord, {
-    ...readOptions(record.request, summaryOptions),
-    payloadJson: payloadOmitted ? "" : listedPayload(record),
-    payloadOmitted,
-    errorGroup: last === undefined ? "" : errorGroupOf(record.queue, last, level),
-    lastError: firstLine((last?.error ?? "").slice(0, lastErrorCharsMax)),
-    holds,
-    heldAt: holds[0]?.createdAt,
-    agent: record.agent && { ...record.agent, iterationTimeout: "" },
-    why: undefined,
-    options: listedOptions(new EnqueueRequestReader().read(record.request)),
-  });
-  return toMessage(JobSummarySchema, summary);
-}
-
-function errorGroupOf(queue: string, failure: JobRecord["failures"][number], level: number): string {
-  if (level >= 2) return errorCause(queue, failure);
-  return errorCauseOfLevel1(queue, failure.kind, errorWordsOfLevel1(failure.error));
-}
-
-/**
- * Returns a job's payload for display in a list. If the payload cannot be read, it returns an empty string, so that one
- * damaged job does not fail the whole list. `GetJob` reports the error for that job.
- */
-function listedPayload(record: JobRecord): Uint8Array | string {
+export function jobSummary(record: QueriedJob, level: number): JobSummary {
+  const summary = summaryMessage(record, level);
+  const stored = record.request.payloadJsonBytes;
+  summary.payloadOmitted = (valueLength(stored) || stored.length) > polledPayloadBytesMax;
   try {
-    return record.payload;
+    if (!summary.payloadOmitted) summary.payloadJson = decodeUtf8(record.payload);
   } catch (cause) {
-    if (cause instanceof RpcError) return "";
-    throw cause;
+    // One damaged payload must not fail the whole list. `GetJob` reports the error for that job.
+    if (!(cause instanceof RpcError)) throw cause;
   }
+  return summary;
 }

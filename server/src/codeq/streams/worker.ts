@@ -1,7 +1,7 @@
 // Serves codeQ's gRPC stream for workers, over which they receive tasks and report results.
 
 import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
-import type { JobBrief } from "@corvo/engine";
+import type { QueriedJob } from "@corvo/engine";
 import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import {
   type Ready,
@@ -175,7 +175,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
    * has room, memory permitting. That way they can be requeued at once if the stream ends. Tasks that are already in
    * the send buffer cannot be requeued, because the worker may have received them.
    */
-  private async deliver(jobs: JobBrief[], asBatch: boolean, call: Call): Promise<undefined> {
+  private async deliver(jobs: QueriedJob[], asBatch: boolean, call: Call): Promise<undefined> {
     const bytes = memoryOfEvent(
       jobs.reduce((sum, job) => sum + taskBytes(job), 0),
       jobs.length,
@@ -254,13 +254,13 @@ interface Acknowledged {
   dlq?: boolean;
 }
 
-function streamTask(job: JobBrief, tenantId: string): MessageInitShape<typeof TaskSchema> {
+function streamTask(job: QueriedJob, tenantId: string): MessageInitShape<typeof TaskSchema> {
   return {
     id: taskIdOf(job.id),
     command: commandOf(job),
     payload: job.payload,
     priority: convertPriority(job.priority),
-    webhook: job.callbackUrl,
+    webhook: job.request.callbackUrl,
     status: "IN_PROGRESS",
     workerId: job.workerId,
     leaseUntil: wholeSeconds(job.leaseExpiresMs),

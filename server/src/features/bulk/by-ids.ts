@@ -46,8 +46,6 @@ interface ParsedId {
   createdMs: number;
 }
 
-const archived = new ArchivedJobReader();
-
 /**
  * Selects the jobs with these IDs for a bulk action. A job that the caller may not see is treated as not found. The
  * promise rejects if the caller disconnects.
@@ -137,5 +135,5 @@ async function keepExisting(
 }
 
 function createdMsOf(record: Uint8Array): number {
-  return archived.read(record, 0, record.length).createdMs;
+  return new ArchivedJobReader().read(record).createdMs;
 }

@@ -1,6 +1,6 @@
 // Reads the jobs that a bulk action has selected, from memory or from the archive. Other requests can run in between.
 
-import type { JobRecord, Reads } from "@corvo/engine";
+import type { QueriedJob, Reads } from "@corvo/engine";
 import { bulkBlockJobs, formatJobId, parseJobId } from "@corvo/protocol";
 import type { FinishedJobs } from "@corvo/replica";
 import { type Call, Turn } from "@corvo/transport";
@@ -17,7 +17,7 @@ export async function eachJob(
   reads: Reads,
   archive: FinishedJobs,
   { seqs, times }: Pick<Chosen, "seqs" | "times">,
-  visit: (job: JobRecord, i: number, archived?: Uint8Array) => void,
+  visit: (job: QueriedJob, i: number, archived?: Uint8Array) => void,
 ): Promise<void> {
   const turn = new Turn(principalOf(call));
   for (let from = 0; from < seqs.length; from += bulkBlockJobs) {

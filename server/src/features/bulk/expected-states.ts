@@ -1,7 +1,7 @@
 // Decides in which state each job of a bulk action must still be when its turn comes. The engine skips a job that is in
 // another state, or that has run or got a new hold since it was selected.
 
-import { type JobRecord, JobState, jobStateNames, type Reads } from "@corvo/engine";
+import { JobState, jobStateNames, type QueriedJob, type Reads } from "@corvo/engine";
 import type { BulkRequest } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import type { FinishedJobs } from "@corvo/replica";
 import type { Call } from "@corvo/transport";
@@ -36,7 +36,7 @@ export async function expectedStates(
   if (ifState.length === 0 && seen.length === 0 && action !== "retry")
     return isDecision(action) ? new Uint8Array(chosen.seqs.length).fill(JobState.held) : undefined;
   const seenById = new Map(seen.map((job) => [job.id, job]));
-  const isMeant = (job: JobRecord): boolean => {
+  const isMeant = (job: QueriedJob): boolean => {
     const before = seenById.get(job.id);
     if (before !== undefined && changeSince(before, job) !== undefined) return false;
     if (ifState.length > 0) return ifState.includes(jobStateNames[job.state]);

@@ -73,10 +73,14 @@ export function replaceField(message: Uint8Array, tag: number, value: string | U
 
 /** Copies the fields of a well-formed message, except those whose tag matches. */
 export function putFieldsExcept(w: Writer, message: Uint8Array, matches: (tag: number) => boolean): void {
+  let keptFrom = 0;
   for (let at = 0, next = 0; at < message.length; at = next) {
     next = fieldEnd(message, at, message.length);
-    if (!matches(varintAt(message, at))) putRaw(w, message, at, next);
+    if (!matches(varintAt(message, at))) continue;
+    putRaw(w, message, keptFrom, at);
+    keptFrom = next;
   }
+  putRaw(w, message, keptFrom);
 }
 
 /** Returns the last `count` fields of a well-formed message, or all if it has fewer. */
@@ -205,11 +209,4 @@ export class TextCache {
     this.next = (this.next + 1) % namesMax;
     return text;
   }
-}
-
-/** Decodes the texts of a repeated field, as a reader has located them. */
-export function textsOf(buf: Uint8Array, count: number, starts: Int32Array, ends: Int32Array): string[] {
-  const texts: string[] = [];
-  for (let i = 0; i < count; i++) texts.push(textOf(buf, starts[i], ends[i]));
-  return texts;
 }

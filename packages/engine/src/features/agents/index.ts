@@ -30,11 +30,10 @@ import {
 import { type AttachedValue, badMessage, type Command, staleLookup } from "../../core/command.js";
 import {
   changeDocument,
+  costsOf,
   type DocumentEdit,
   growthRefusal,
   isLowOnDisk,
-  type JobFacts,
-  readFacts,
   storedCheckpoint,
   updateFacts,
 } from "../../core/document.js";
@@ -68,7 +67,7 @@ import { addHold, announceHold, holdJob, holdsIn, type NewHold } from "../../lif
 import { addWithLineage } from "../../lifecycle/inheritance.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { readOptions, replayedOptions } from "../../lifecycle/job-options.js";
-import { archivedQueue } from "../../lifecycle/read-jobs.js";
+import { archivedQueue } from "../../lifecycle/queried-job.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
 import { emptyUsage, readUsage } from "../budgets/usage.js";
 import {
@@ -95,7 +94,7 @@ const iterationBytesMax = 4 * 1024 * 1024;
 /** The API has 32 bits for the number of an iteration. */
 const iterationMax = 2 ** 31 - 1;
 
-/** An iteration of a job. A large checkpoint or result is read when you first use it, as in `JobRecord`. */
+/** An iteration of a job. A large checkpoint or result is read when you first use it, as `LazyValues` explains. */
 export type IterationInfo = ReturnType<typeof readIteration>;
 
 export const agents = defineFeature({
@@ -209,22 +208,25 @@ function ackRefusal(s: State, row: number, ack: Acknowledgement): Refusal | unde
 function endIteration(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): Acknowledged {
   const { jobs } = s;
   const usage = ack.usageBytes;
-  const facts = (change.facts ??= readFacts(s, row));
-  const iteration = (facts.iteration = Math.max(1, facts.iteration));
-  facts.agentCostNanos += readUsage(usage)?.costNanos ?? 0;
-  facts.revisionNote = noBytes;
-  facts.approvedNanos = 0;
-  facts.attemptsBefore = jobs.attempt(row);
+  const { document } = s.job(row);
+  const iteration = Math.max(1, document.iteration);
+  const facts = change.setFacts({
+    iteration,
+    agentCostNanos: costsOf(s, row, change).agentCostNanos + (readUsage(usage)?.costNanos ?? 0),
+    revisionNote: "",
+    approvedNanos: 0,
+    attemptsBefore: jobs.attempt(row),
+  });
   jobs.touch(row);
   jobs.setFlag(row, isAgent);
   const continues = keepsRunning(ack);
   const newHold = continues ? decideHold(s, row, ack, facts) : undefined;
   const reason = newHold && encodeUtf8(newHold.reason);
   // The iteration's record and the job's document share their values.
-  const { newCheckpoint, newResult } = change;
-  if (newCheckpoint !== undefined) change.storedCheckpoint = storeValue(s, row, newCheckpoint);
-  if (newResult !== undefined) change.storedResult = storeValue(s, row, newResult);
-  addIteration(s, row, facts, {
+  const { checkpoint, result } = change;
+  if (checkpoint !== undefined) change.storedCheckpoint = storeValue(s, row, checkpoint);
+  if (result !== undefined) change.storedResult = storeValue(s, row, result);
+  addIteration(s, row, change, {
     iteration,
     status: statusNames.indexOf(!continues ? "done" : reason === undefined ? "continue" : "hold"),
     checkpointJson: change.storedCheckpoint ?? storedCheckpoint(s, row),
@@ -238,7 +240,7 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
     return { outcome: AckOutcome.acked, ...response };
   }
   change.resultObject = false;
-  facts.resultError = noBytes;
+  change.setFacts({ resultError: "" });
   change.report = undefined;
   const worker = s.workers.byNumber[jobs.worker(row)];
   changeDocument(s, row, change);
@@ -263,7 +265,7 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
  * Returns why the job is held, or undefined if its next iteration can start. The worker's own reason replaces the
  * server's. Unless the worker or a policy holds the job, this also counts the next iteration.
  */
-function decideHold(s: State, row: number, ack: Acknowledgement, facts: JobFacts) {
+function decideHold(s: State, row: number, ack: Acknowledgement, facts: { iteration: number; agentCostNanos: number }) {
   const own = textOf(truncateText(ack.holdReasonBytes, noteBytesMax));
   const hold = (kind: HoldKind, reason: string, policy = "") => ({
     kind,
@@ -287,7 +289,9 @@ function decideHold(s: State, row: number, ack: Acknowledgement, facts: JobFacts
 }
 
 /** While memory or disk space is short, the record has no checkpoint and no result, and replaces all earlier ones. */
-function addIteration(s: State, row: number, facts: JobFacts, record: IterationRecordInit): void {
+function addIteration(s: State, row: number, change: DocumentEdit, record: IterationRecordInit): void {
+  const { iterationsKept, iterationsTotal, iterationBytes: bytes } = s.job(row).document;
+  const facts = change.setFacts({ iterationsKept, iterationsTotal, iterationBytes: bytes });
   const hasRoom = hasRoomForData(s, s.queueOfJob(row).namespace) && !isLowOnDisk(s);
   const w = new Writer(256);
   const dropped = hasRoom ? {} : { checkpointJson: noBytes, resultJson: noBytes };
@@ -381,7 +385,8 @@ function valuesToReplay(
     const { jobId, from } = decode(ReplayJobRequestSchema, body);
     const id = parseJobId(jobId);
     const row = id === undefined ? notFound : findSeq40(s, tenant, id.createdMs, id.seq40);
-    const isArchived = row === notLive && found !== undefined && archivedQueue(s, tenant, found.bytes, found.place);
+    const isArchived =
+      row === notLive && found !== undefined && archivedQueue(s, tenant, readArchivedJob(found.bytes), found.place);
     if (row < 0 && !isArchived) return [];
     source = replaySource(row < 0 ? readArchivedJob(found!.bytes) : s.job(row), from);
     // The archive is searched by sequence number, so it also finds a record for an ID with the wrong time.

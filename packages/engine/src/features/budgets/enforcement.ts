@@ -5,12 +5,11 @@ import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Refusal, refuse } from "@corvo/protocol";
-import { type DocumentEdit, readFacts, updateFacts } from "../../core/document.js";
+import { costsOf, type DocumentEdit, updateFacts } from "../../core/document.js";
 import type { Acknowledgement, LeaseCheck } from "../../core/hooks.js";
 import { usdOf } from "../../core/money.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
 import type { State } from "../../core/state.js";
-import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { ancestorsToChange, totalsTable } from "../../lifecycle/ancestors.js";
@@ -123,14 +122,13 @@ export function ackOverBudget(s: State, row: number, ack: Acknowledgement): Refu
 export function chargeAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): void {
   const usage = usageIn(ack);
   if (usage === undefined) return;
-  const facts = (change.facts ??= readFacts(s, row));
   const queue = s.queueOfJob(row);
   // A cheap ack can bring the queue's average cost back below a per-job limit.
   const mayOpen = queue.pending > 0 && rejectsQueue(s, queue.name, s.logTimeMs);
   noteUnreservedCost(s, row, usage);
   charge(s, row, usage, true);
   if (mayOpen) s.wake(queue);
-  facts.costNanos += usage.costNanos;
+  change.setFacts({ costNanos: costsOf(s, row, change).costNanos + usage.costNanos });
 }
 
 export function chargeRunningJob(s: State, row: number, report: Uint8Array): true | undefined {
@@ -161,11 +159,10 @@ export function enforcePerJobLimit(s: State, row: number): true | undefined {
 
 /** Charges what a step has used, which also counts towards `max_cost_usd`. Pass the `change` of a job that is finishing. */
 export function chargeStep(s: State, row: number, usage: Usage, change?: DocumentEdit): void {
-  const facts = change?.facts ?? readFacts(s, row);
-  charge(s, row, usage, false, facts.costNanos - s.job(row).document.costNanos);
-  facts.costNanos += usage.costNanos;
-  facts.agentCostNanos += usage.costNanos;
-  if (change?.facts === undefined) updateFacts(s, row, facts);
+  const { costNanos, agentCostNanos } = costsOf(s, row, change);
+  charge(s, row, usage, false, costNanos - s.job(row).document.costNanos);
+  const facts = { costNanos: costNanos + usage.costNanos, agentCostNanos: agentCostNanos + usage.costNanos };
+  updateFacts(s, row, facts, change);
 }
 
 /** A reservation that would exceed a limit. */
@@ -188,9 +185,9 @@ export type Denial = { action: "wait" } | Excess;
  */
 export function reserve(s: State, row: number, step: string, nanos: number): Denial | undefined {
   s.jobs.setFlag(row, reservesFirst);
-  const { approvedStep, approvedNanos, exceededLimits } = readFacts(s, row);
-  const isApproved = nanos <= approvedNanos && textOf(approvedStep) === step;
-  const overruled = new Set(isApproved ? textOf(exceededLimits).split("\n") : []);
+  const { approvedStepText, approvedNanos, exceededLimitsText } = s.job(row).document;
+  const isApproved = nanos <= approvedNanos && approvedStepText === step;
+  const overruled = new Set(isApproved ? exceededLimitsText.split("\n") : []);
   const all = s.jobs.hasFlag(row, partOfUndo) ? [] : spendingLimits(s, row);
   const limits = isApproved
     ? all.filter((one) => one.onExceed === OnExceed.reject || !overruled.has(limitKey(one)))
@@ -217,7 +214,7 @@ const namedLimitsMax = 5;
 
 /** Holds a suspended job until the amount fits or a person approves it. */
 export function holdForReservation(s: State, row: number, { step, nanos, message, keys }: Excess): void {
-  updateFacts(s, row, { approvedNanos: 0, exceededLimits: encodeUtf8(keys.join("\n")) });
+  updateFacts(s, row, { approvedNanos: 0, exceededLimits: keys.join("\n") });
   holdJob(s, row, { kind: HoldKind.RESERVATION, reason: message, step, amountUsd: usdOf(nanos) });
 }
 

@@ -4,7 +4,7 @@
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { refuse } from "@corvo/protocol";
 import { isWorkSpent } from "../../core/command.js";
-import { readFacts, updateFacts } from "../../core/document.js";
+import { updateFacts } from "../../core/document.js";
 import { jobFlag } from "../../core/feature.js";
 import type { Decision, HoldRules } from "../../core/hold-rules.js";
 import { nanosOf } from "../../core/money.js";
@@ -12,7 +12,7 @@ import { type ExplainSubject, formatTime, type Reason, ReasonCode } from "../../
 import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
-import { encodeUtf8, numericKey, textOf } from "../../core/tables/bytes.js";
+import { numericKey } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { continueAfterHold, holdsOf, removeHold, rulesOf } from "../../lifecycle/holds.js";
@@ -59,7 +59,7 @@ const common: Omit<HoldRules, "kind"> = {
     stopReviewing(s, row);
     if (decision !== "approved") return;
     if (kind !== HoldKind.RESERVATION) s.jobs.setFlag(row, overridesBudget);
-    else updateFacts(s, row, { approvedStep: encodeUtf8(step), approvedNanos: nanosOf(amountUsd) });
+    else updateFacts(s, row, { approvedStep: step, approvedNanos: nanosOf(amountUsd) });
   },
   explain,
 };
@@ -129,7 +129,7 @@ function overrulesServer(s: State, row: number, { kind }: Hold, decision: Decisi
   if (
     kind === HoldKind.RESERVATION &&
     decision === "approved" &&
-    textOf(readFacts(s, row).exceededLimits).split("\n").some(isServerLimit)
+    s.job(row).document.exceededLimitsText.split("\n").some(isServerLimit)
   )
     return true;
   // As in Corvo 0.3, a tenant may start a job despite the budget for its own queue.

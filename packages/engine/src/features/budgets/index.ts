@@ -9,6 +9,7 @@ import {
 import { entityId, isRefusal, namespaceIn, quoted, type Refusal, refuse, toMessage } from "@corvo/protocol";
 import { isTagWorkSpent } from "../../core/command.js";
 import { command, defineFeature, onTimer } from "../../core/feature.js";
+import type { JobView } from "../../core/job-view.js";
 import { nanosOf, usdOf } from "../../core/money.js";
 import { foreignNameRefusal, selectNamespaceHint } from "../../core/placement.js";
 import { canAccess, fullNameOf, fullNameRefusal, liveJobRow } from "../../core/resolve.js";
@@ -181,8 +182,8 @@ export const budgets = defineFeature({
             Math.max(nowMs, s.logTimeMs),
           ),
     spentTodayUsd: (s, _tenant, isWanted?: (queue: string) => boolean): number => usdOf(spentToday(s, isWanted)),
-    inheritsCostLimit: (s, _tenant, job: { lineage?: Uint8Array }): boolean =>
-      job.lineage !== undefined && limitsCost(s, job.lineage),
+    inheritsCostLimit: (s, _tenant, { document }: Pick<JobView, "document">): boolean =>
+      document.hasLineage && limitsCost(s, document.lineageBytes),
     usageSince,
     usageWalk: (s, _tenant, fromMs: number, by: UsageGrouping | undefined, isWanted?: (queue: string) => boolean) =>
       new UsageWalk(s, fromMs, by, isWanted),

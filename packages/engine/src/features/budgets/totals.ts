@@ -1,7 +1,7 @@
 // Keeps the totals of `lifecycle/ancestors.ts` current while their jobs finish, are retried and expire.
 
 import { ArchivedTotalsSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
-import { type DocumentEdit, readFacts, updateFacts } from "../../core/document.js";
+import { costsOf, type DocumentEdit, updateFacts } from "../../core/document.js";
 import type { ArchivedJob } from "../../core/job-view.js";
 import { marks } from "../../core/reserve.js";
 import type { State } from "../../core/state.js";
@@ -34,8 +34,7 @@ import { budgetKey, globalPerJobBudgets, jobBudgets } from "./budgets.js";
 export function archiveTotals(s: State, row: number, change: DocumentEdit | undefined): void {
   const totals = totalsOf(s, row);
   if (totals === undefined) return;
-  const { costNanos, agentCostNanos } = change?.facts ?? s.job(row).document;
-  Object.assign(totals, { costNanos, agentCostNanos, maxCostNanos: maxCostOf(s, row) });
+  Object.assign(totals, costsOf(s, row, change), { maxCostNanos: maxCostOf(s, row) });
   const keys = jobBudgets(s, row)
     .filter((budget) => budget.perJobLimit >= 0 && budgetKey(budget).scope !== "global")
     .map(({ key }) => key);
@@ -45,8 +44,7 @@ export function archiveTotals(s: State, row: number, change: DocumentEdit | unde
 
   const archived = encodeTotals(s, totals);
   totals.archivedNanos = totals.descendantNanos;
-  if (change?.facts === undefined) updateFacts(s, row, { totals: archived });
-  else change.facts.totals = archived;
+  updateFacts(s, row, { totals: archived }, change);
 }
 
 export function encodeTotals(s: State, totals: Totals): Uint8Array {
@@ -78,7 +76,7 @@ export function rejoinFamily(s: State, row: number, job: ArchivedJob): void {
   joinFamily(s, row, job.endedMs);
   const totals = totalsOf(s, row);
   if (totals === undefined) return;
-  const archived = decode(ArchivedTotalsSchema, readFacts(s, row).totals);
+  const archived = decode(ArchivedTotalsSchema, s.job(row).document.totalsBytes);
   // The copy of an undeleted job can be older than the totals.
   totals.descendantNanos += Math.max(0, archived.descendantNanos - totals.archivedNanos);
   totals.hasIndependent ||= archived.hasIndependent;

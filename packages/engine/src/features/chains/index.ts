@@ -13,7 +13,7 @@ import {
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { asciiWord, entityId, refuse, toMessage, trimAscii } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
-import { type DocumentEdit, readFacts } from "../../core/document.js";
+import type { DocumentEdit } from "../../core/document.js";
 import { defineFeature, jobFlag, query } from "../../core/feature.js";
 import { addNamed, findNamed, findVisible, tenantOfJob, visibleRows } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -180,7 +180,7 @@ function stepEnded(s: State, row: number, state: number, change: DocumentEdit | 
   ): void => {
     const stableKey = keyOfCause("chain", stableKeyOf(s, row), number);
     const job = stepRequest(s, r, step, number, stableKey, passed);
-    const { lineage } = readFacts(s, row);
+    const lineage = s.job(row).document.lineageBytes.slice();
     const run = (): void => {
       addWithLineage(s, lineage, () => insertFollowUp(s, job, batch?.onCreated));
       batch?.done();
@@ -214,7 +214,7 @@ type JsonFields = Record<string, string>;
 
 function resultFields(s: State, row: number, change: DocumentEdit | undefined): JsonFields {
   const fields: JsonFields = { previous_job_id: JSON.stringify(s.jobId(row)) };
-  if (change?.newResult) fields.previous_result = textOf(change.newResult);
+  if (change?.result) fields.previous_result = textOf(change.result);
   else if (change?.resultObject) fields.previous_result = "{}";
   else if (resultErrorOf(s, row) !== "") fields.previous_result_error = JSON.stringify(resultErrorOf(s, row));
   return fields;

@@ -86,7 +86,7 @@ export function enqueueFor(
   inheritance: Inheritance,
   job: Uint8Array,
   stableKey: string,
-  facts: Partial<JobFacts>,
+  facts: JobFacts,
 ): number {
   const { s } = run;
   if (inheritance.putChild(w.reset(), job) !== undefined) return -1;
@@ -173,7 +173,7 @@ export function reportToParent(
 function reportOf(s: State, row: number, state: FinishedState | 0, change: DocumentEdit | undefined): Report {
   const report: Report = { state, text: noBytes, reason: change?.reason };
   // These are parts of the current command, which stay valid until its deferred work has run.
-  if (state === JobState.completed) report.text = change!.newResult ?? noBytes;
+  if (state === JobState.completed) report.text = change!.result ?? noBytes;
   if (state === JobState.dead) report.text = change!.errorBytes;
   if (state === JobState.completed) report.resultError = resultErrorOf(s, row);
   const run = findRun(s, row);

@@ -13,7 +13,7 @@ import { AckRequestReader, encodeUndoing } from "@corvo/gen/corvo/v1/worker_fast
 import { FailureReason, StopCause, UndoingSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
-import { changeDocument, DocumentEdit, readFacts, shortenFailure, updateFacts } from "../../core/document.js";
+import { changeDocument, DocumentEdit, shortenFailure, updateFacts } from "../../core/document.js";
 import { always, type CancelRequest, type End } from "../../core/hooks.js";
 import { assign, enter, leave } from "../../core/lists.js";
 import type { State } from "../../core/state.js";
@@ -290,7 +290,7 @@ function conclude(run: Run, state: FinishedState): void {
   if (state === JobState.dead) Object.assign(change, { reason, error: encodeUtf8(lastError(s, row)) });
   const failure = hasFailed ? lastFailure(s, row) : undefined;
   if (failure !== undefined) s.hooks.jobDied.each(always, s, s.queueOfJob(row), failure);
-  const { releaseReason } = readFacts(s, row);
+  const releaseReason = s.job(row).document.releaseReasonBytes.slice();
   finish(s, row, state, change);
   if (state === JobState.cancelled) s.events.setReason(releaseReason);
 }

@@ -239,6 +239,5 @@ function jobEnded(s: State, row: number, state: FinishedState | 0, change: Docum
   const run = findRun(s, row);
   if (run === undefined) return;
   closeJournal(run);
-  if (change?.facts !== undefined) change.facts.ending = 0;
-  else if (endingOf(run) !== 0) updateFacts(s, row, { ending: 0 });
+  if (endingOf(run) !== 0) updateFacts(s, row, { ending: 0 }, change);
 }

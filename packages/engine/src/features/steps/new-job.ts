@@ -36,7 +36,7 @@ import { archivedJob, queueOfRecord, rearchive } from "../../lifecycle/finished-
 import { holdsIn, restoreHolds } from "../../lifecycle/holds.js";
 import { addWithLineage } from "../../lifecycle/inheritance.js";
 import { readOptions, restartedOptions } from "../../lifecycle/job-options.js";
-import { archivedQueue } from "../../lifecycle/read-jobs.js";
+import { archivedQueue } from "../../lifecycle/queried-job.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
 import { holderOfKey, releaseKeyOfFinished } from "../unique-keys/index.js";
 import { reviewPins } from "./pins.js";
@@ -136,7 +136,7 @@ export function valuesOfNewJob(
   found: { bytes: Uint8Array; place: ArchivePlace },
 ): AttachedValue[] | ValueUnreadable {
   const { asNew, fromStep } = new RetryJobRequestReader().read(body);
-  if (!asNew || !archivedQueue(s, tenant, found.bytes, found.place)) return [];
+  if (!asNew || !archivedQueue(s, tenant, readArchivedJob(found.bytes), found.place)) return [];
   const job = readArchivedJob(found.bytes);
   const copies = copiesFor(s, job, fromStep);
   if (isRefusal(copies)) return []; // The command is rejected when it is applied.

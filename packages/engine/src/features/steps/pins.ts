@@ -5,7 +5,6 @@ import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { updateFacts } from "../../core/document.js";
 import { findJobById, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { changeStep, childIdOf, enqueuesChild, findStep, nameOf, readStep, readStepFacts } from "./records.js";
 import { findRun, type Run, type Step, stepsOf, workOfRow } from "./tables.js";
 
@@ -55,7 +54,7 @@ export function hasUndos({ s, row, journal }: Run): boolean {
 }
 
 export function addPin(run: Run, name: string): void {
-  if (pinOf(run) === "") updateFacts(run.s, run.row, { pointOfNoReturn: encodeUtf8(name) });
+  if (pinOf(run) === "") updateFacts(run.s, run.row, { pointOfNoReturn: name });
 }
 
 /** Derives a job's pin from all its steps, and tells its ancestors. */
@@ -66,7 +65,7 @@ export function reviewPins(run: Run): void {
 
 function findPinAgain(run: Run): void {
   const pin = stepsOf(run).map(pinOfStep).find(Boolean) ?? "";
-  if (pin !== pinOf(run)) updateFacts(run.s, run.row, { pointOfNoReturn: encodeUtf8(pin) });
+  if (pin !== pinOf(run)) updateFacts(run.s, run.row, { pointOfNoReturn: pin });
 }
 
 /** A function that discards says that nothing has happened. */

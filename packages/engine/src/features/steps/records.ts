@@ -94,9 +94,10 @@ export function insertStep(run: Run, name: string, bytes: Uint8Array): Step {
   const { s, row, journal } = run;
   const step = stepTable.add(s, journal.namespace, keyOf(run, name), bytes);
   step.jobSeq = journal.seq;
-  step.kind = readStep(step).kind;
+  const added = readStep(step);
+  step.kind = added.kind;
   if (journal.steps++ === 0) markStartedWorkflow(s, row);
-  noteChange(run, step);
+  noteChange(run, step, added);
   return step;
 }
 
@@ -104,13 +105,13 @@ export function insertStep(run: Run, name: string, bytes: Uint8Array): Step {
 export function changeStep(run: Run, step: Step, change: StepFields): void {
   const { s, journal } = run;
   const replaced = Object.keys(change).map((name) => tags[name]);
-  putFieldsExcept(w.reset(), readStep(step).encoded, (tag) => replaced.includes(tag));
+  putFieldsExcept(w.reset(), step.encoded, (tag) => replaced.includes(tag));
   putFields(w, run, change);
   const before = archivedSizeOf(step);
   step.bytes = w.view();
   countArchivedSize(run, -before);
   journal.lastStep = changedSteps.remove(s, journal.lastStep, step);
-  noteChange(run, step);
+  noteChange(run, step, readStep(step));
 }
 
 function putFields(out: Writer, { s, journal }: Run, fields: StepFields): void {
@@ -121,9 +122,8 @@ function putFields(out: Writer, { s, journal }: Run, fields: StepFields): void {
 }
 
 /** Makes a step the journal's latest change, and derives its columns from its record. */
-function noteChange(run: Run, step: Step): void {
+function noteChange(run: Run, step: Step, r: StepRecordReader): void {
   const { s, journal } = run;
-  const r = readStep(step);
   const isOpen = r.state === StepState.OPEN;
   let size = r.end - r.start + sizeOfValues(s, r, enqueuesChild(step) ? readStepFacts(step) : undefined);
   if (isOpen) size += (r.signalsCount + r.childrenCount) * listenerSize;

@@ -4,7 +4,7 @@ import {
   StepFinishReader,
   StepStartReader,
   type StepUpdateReader,
-  StepWaitReader,
+  type StepWaitReader,
 } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { limits, quoted, type Refusal, refuse } from "@corvo/protocol";
@@ -12,7 +12,7 @@ import { newValueRefusal, readDocument } from "../../core/document.js";
 import { dataRefusal } from "../../core/memory.js";
 import { nanosOf } from "../../core/money.js";
 import type { State } from "../../core/state.js";
-import { textOf, textsOf } from "../../core/tables/bytes.js";
+import { textOf } from "../../core/tables/bytes.js";
 import { payersOf } from "../../lifecycle/ancestors.js";
 import { budgetsOfPayer, tagBudgets } from "../budgets/budgets.js";
 import { reservedByJob } from "../budgets/reservations.js";
@@ -69,7 +69,6 @@ interface Wait {
 
 const finishReader = new StepFinishReader();
 const startReader = new StepStartReader();
-const waitReader = new StepWaitReader();
 
 export function readFinishes({ buf, finishCount, finishStart, finishEnd }: StepUpdateReader): Finish[] {
   const finishes: Finish[] = [];
@@ -101,7 +100,7 @@ export function readStarts(s: State, { buf, startCount, startStart, startEnd }: 
     const fingerprint = buf.subarray(r.fingerprintStart, r.fingerprintEnd);
     const fingerprintFields = s.level >= 2 ? buf.subarray(r.fingerprintFieldsStart, r.fingerprintFieldsEnd) : undefined;
     const isWait = kind === StepKind.WAIT || kind === StepKind.QUESTION || kind === StepKind.SLEEP;
-    const wait = isWait ? readWait(s, waitReader.read(buf, r.waitStart, r.waitEnd)) : undefined;
+    const wait = isWait ? readWait(s, r.wait) : undefined;
     const listeners = wait ? wait.signals.length + wait.children.length : 0;
     starts.push({
       name: textOf(buf, r.nameStart, r.nameEnd),
@@ -122,19 +121,18 @@ export function readStarts(s: State, { buf, startCount, startStart, startEnd }: 
 }
 
 function readWait(s: State, r: StepWaitReader): Wait {
-  const { buf } = r;
   const deadlineMs = r.hasDeadline
     ? timestampMs(r.deadline)
     : s.logTimeMs + (r.hasTimeoutMs ? r.timeoutMs : limits.stepWaitMsMax);
   return {
-    signals: textsOf(buf, r.signalsCount, r.signalsStart, r.signalsEnd),
-    children: textsOf(buf, r.childrenCount, r.childrenStart, r.childrenEnd),
-    question: textOf(buf, r.questionStart, r.questionEnd),
+    signals: r.signals,
+    children: r.children,
+    question: r.question,
     deadlineMs: Math.max(0, deadlineMs),
-    undoSteps: textsOf(buf, r.undoStepsCount, r.undoStepsStart, r.undoStepsEnd),
-    keepSteps: textsOf(buf, r.keepStepsCount, r.keepStepsStart, r.keepStepsEnd),
-    skippedStep: textOf(buf, r.skippedStepStart, r.skippedStepEnd),
-    skipReason: textOf(buf, r.skipReasonStart, r.skipReasonEnd),
+    undoSteps: r.undoSteps,
+    keepSteps: r.keepSteps,
+    skippedStep: r.skippedStep,
+    skipReason: r.skipReason,
   };
 }
 

@@ -23,7 +23,7 @@ import { memoryNeedOf } from "../../core/tables/memory-lines.js";
 import { resumesAttempt } from "../../core/tables/queues.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
-import { applyReports, staleFence } from "../../lifecycle/leases.js";
+import { applyReports, fenceClaim, staleFence } from "../../lifecycle/leases.js";
 import { findRevokedLease, revokedLeaseOf, revokeLease, stopCauseOf } from "../../lifecycle/stopping.js";
 import { parkedFlag } from "../../lifecycle/suspension.js";
 import { markStartedWorkflow, partOfUndo } from "../../lifecycle/workflow-jobs.js";
@@ -119,17 +119,15 @@ function admitUpdate(s: State, buf: Uint8Array, start: number, end: number): Upd
 }
 
 function findLeasedJob(s: State, r: StepUpdateReader): number | Refusal {
-  const { buf, jobIdStart, jobIdEnd, fence } = r;
-  const row = findClaimedJob(s, buf, jobIdStart, jobIdEnd);
-  const id = (): string => textOf(buf, jobIdStart, jobIdEnd);
-  const claim = { buf, fence, attempt: 0, workerIdStart: 0, workerIdEnd: 0 };
-  if ((row < 0 || s.jobs.state(row) !== JobState.active) && findRevokedLease(s, jobIdStart, jobIdEnd, claim))
-    return row;
-  if (row === notFound) return refuse("NOT_FOUND", `job ${id()} not found`, { field: "job_id" });
+  const row = findClaimedJob(s, r.buf, r.jobIdStart, r.jobIdEnd);
+  const { fence } = r;
+  const claim = fenceClaim(fence);
+  if ((row < 0 || s.jobs.state(row) !== JobState.active) && findRevokedLease(s, r.jobIdBytes, claim)) return row;
+  if (row === notFound) return refuse("NOT_FOUND", `job ${r.jobId} not found`, { field: "job_id" });
   if (row < 0 || !(s.jobs.state(row) === JobState.active || wasSuspendedByLease(s, row)))
-    return refuse("WRONG_STATE", `job ${id()} is not active`, { field: "job_id" });
+    return refuse("WRONG_STATE", `job ${r.jobId} is not active`, { field: "job_id" });
   if (fence === s.jobs.fence(row)) return row;
-  return staleFence(s, id(), claim);
+  return staleFence(s, r.jobId, claim);
 }
 
 /** Reports whether a job's latest lease has suspended it, and the job has neither been parked nor begun to end since. */
@@ -181,8 +179,9 @@ function applyFinishes(run: Run, finishes: Finish[]) {
   const result = { hasOutcome: false, hasFailure: false, hasUnreservedCost: false, unpriced: "" };
   for (const finish of finishes) {
     const step = findStep(run, finish.name)!;
-    if (!step.isRunning || readStep(step).runs !== finish.run) continue;
-    if (readStep(step).reservedUsd === 0) {
+    const { runs, reservedUsd } = readStep(step);
+    if (!step.isRunning || runs !== finish.run) continue;
+    if (reservedUsd === 0) {
       result.hasUnreservedCost ||= finish.usage !== undefined;
       if (finish.costUnknown) result.unpriced = finish.name;
     }

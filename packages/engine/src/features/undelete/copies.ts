@@ -5,7 +5,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { type JobCopy, JobCopySchema } from "@corvo/gen/corvo/internal/v1/job_copy_pb.js";
 import { encodeArchivedJob } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { DocumentEdit, readFacts } from "../../core/document.js";
+import { DocumentEdit } from "../../core/document.js";
 import type { JobRef } from "../../core/hooks.js";
 import { type ArchivedJob, readArchivedJob } from "../../core/job-view.js";
 import { copyRecords } from "../../core/owned-records.js";
@@ -125,12 +125,12 @@ function copyUnfinished(s: State, row: number): CopyFields {
 
 /** Returns what the deletion is going to record: the totals of the job's descendants, and its reservations as spent. */
 function finalCosts(s: State, row: number): DocumentEdit {
-  const facts = readFacts(s, row);
-  const totals = totalsOf(s, row);
-  if (totals !== undefined) facts.totals = encodeTotals(s, totals);
-  facts.costNanos += reservedByJob(s, row);
-  facts.agentCostNanos += reservedByJob(s, row);
-  return Object.assign(new DocumentEdit(), { facts });
+  const { costNanos, agentCostNanos } = s.job(row).document;
+  const [reserved, totals] = [reservedByJob(s, row), totalsOf(s, row)];
+  const change = new DocumentEdit();
+  change.setFacts({ costNanos: costNanos + reserved, agentCostNanos: agentCostNanos + reserved });
+  if (totals !== undefined) change.setFacts({ totals: encodeTotals(s, totals) });
+  return change;
 }
 
 /** A copy starts with the engine level of the state that it comes from, and a checksum. Each takes four bytes. */

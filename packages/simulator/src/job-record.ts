@@ -2,8 +2,7 @@
 import { type Timestamp, timestampMs } from "@bufbuild/protobuf/wkt";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { FailureKind, type Job, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
-import type { JobRecord, JobState as State } from "../../packages/simulator/src/model/command.js";
-import { chainIdOf } from "../../packages/simulator/src/plain.js";
+import type { JobRecord, JobState as State } from "./model/command.js";
 
 export function recordOf(job: Job): JobRecord {
   return {
@@ -68,4 +67,9 @@ export function recordOf(job: Job): JobRecord {
 
 function ms(time: Timestamp | undefined): number | undefined {
   return time && timestampMs(time);
+}
+
+/** Treats all IDs that the server created as equal. */
+export function chainIdOf(id: string): string {
+  return /^chn_[0-9a-f]{26}$/.test(id) ? "new" : id;
 }
