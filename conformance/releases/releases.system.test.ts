@@ -131,6 +131,7 @@ async function finishJobs(server: TestServer, { jobs, leases, tenantKey }: Recor
   }
 
   const queues = "plain linked chain-end callbacks paused.mail agents costly limited hourly".split(" ");
+  if (jobs.tripping !== undefined) queues.push("outage");
   const done: string[] = [];
   for (let lease = await api.take(...queues); lease !== undefined; lease = await api.take(...queues)) {
     await api.post(`ack/${lease.job_id}`, { fence: lease.fence });

@@ -178,6 +178,11 @@ async function addWaitingJobs(api: Api, { jobs }: Scenario): Promise<void> {
   jobs.overLimit = await api.add("limited", { flow });
   await api.take("limited");
   await api.post(`ack/${jobs.withinLimit}`);
+
+  await api.put("limits/provider", { queues: ["outage"], breaker: true, breaker_failures: 1 });
+  jobs.tripping = await api.add("outage");
+  await api.take("outage");
+  await api.post(`fail/${jobs.tripping}`, { error: "connection refused" });
 }
 
 async function addRunningJobs(api: Api, { jobs, leases }: Scenario): Promise<void> {

@@ -11,6 +11,16 @@ const aLimit = async (world: World) => {
   return { queue };
 };
 
+/** The only job of a limit with a circuit breaker has failed, which has tripped the empty key. */
+const aTrippedKey = async (world: World) => {
+  const queue = world.queue();
+  await world.rest.call("PUT", `/api/v1/limits/${queue}`, { queues: [queue], breaker: true, breaker_failures: 1 });
+  const id = await world.rest.add(queue);
+  await world.rest.take(queue);
+  await world.rest.call("POST", `/api/v1/fail/${id}`, { error: "refused" });
+  return { queue };
+};
+
 /** The customer acme has one running job and one pending job. */
 const aFullKey = async (world: World) => {
   const { queue } = await aLimit(world);
@@ -137,6 +147,32 @@ export const flowRows: readonly Row[] = [
         what: "the empty key, without a body",
         given: aLimit,
         at: "/limits/{queue}/resume",
+        status: 200,
+        answers: { key: "", state: "open" },
+      },
+    ],
+  },
+  {
+    method: "POST",
+    path: "/limits/{name}/probe",
+    cases: [
+      {
+        what: "a tripped key",
+        given: aTrippedKey,
+        at: "/limits/{queue}/probe",
+        status: 200,
+        answers: { key: "", state: "tripped", breaker: { error: "refused", tripped_at: time, next_probe_at: time } },
+      },
+    ],
+  },
+  {
+    method: "POST",
+    path: "/limits/{name}/reset",
+    cases: [
+      {
+        what: "a tripped key",
+        given: aTrippedKey,
+        at: "/limits/{queue}/reset",
         status: 200,
         answers: { key: "", state: "open" },
       },

@@ -1681,4 +1681,11 @@ const (
 
 	// A workflow was parked, and is waiting for a person.
 	EventTypeParked EventType = "parked"
+
+	// The failure of a job has tripped the circuit breaker of a limit. The event's data has `limit`, `key` and
+	// `error`.
+	EventTypeBreakerTripped EventType = "breaker_tripped"
+
+	// A probe has succeeded, so a tripped key lets its jobs start again. The event's data has `limit` and `key`.
+	EventTypeBreakerRecovered EventType = "breaker_recovered"
 )

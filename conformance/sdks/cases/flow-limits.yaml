@@ -223,6 +223,23 @@
     - limits.delete: { name: =api }
       fails: WRONG_STATE
 
+- name: a circuit breaker holds a key's jobs after a failure, and can be probed and reset
+  steps:
+    - limits.put: { name: =api, queues: [=q], concurrency: 1, breaker: true, breakerFailures: 1, breakerGiveUpMs: 60000 }
+      gives: { breaker: true, breakerFailures: 1, breakerGiveUpMs: 60000 }
+    - *twoOfA
+    - fetch: { queues: [=q], count: 10 }
+      as: first
+    - fail: { id: $first.jobs.0.id, fence: $first.jobs.0.fence, error: refused }
+    - limits.keys: { name: =api }
+      gives: { keys: [{ key: a, state: tripped, breaker: { error: refused } }] }
+    - limits.probe: { name: =api, key: a }
+      gives: { state: tripped }
+    - fetch: { queues: [=q], count: 10 }
+      gives: { jobs: [{ payload: 1 }] }
+    - limits.reset: { name: =api, key: a }
+      gives: { state: full }
+
 - name: a job that names an unknown limit is rejected
   steps:
     - enqueue: { queue: =q, payload: 1, options: { flow: { limits: { =missing: {} } } } }

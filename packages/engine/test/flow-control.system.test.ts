@@ -1,7 +1,7 @@
 // Flow control with more jobs and keys than a transcript can show: fairness, bounded work, memory, shards, and random
 // programs. The transcripts `limit-*.txt`, `groups.txt` and `ageing.txt` show the single rules.
 
-import { create, type DescMethodUnary, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { fromBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeBulkChunkCommand } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import { BulkChunkDoneSchema } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
@@ -9,8 +9,8 @@ import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { LimitKeyState, LimitService } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { SchedulingService } from "@corvo/gen/corvo/v1/scheduling_pb.js";
-import { type EnqueueRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandFlags, findVerb, parseJobId, Verb } from "@corvo/protocol";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { commandFlags, parseJobId, Verb } from "@corvo/protocol";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { forEachSeed } from "../../../tools/seeded.js";
 import { schedulerUpdatesMax } from "../src/core/limits.js";
@@ -18,59 +18,13 @@ import { BulkOutcome } from "../src/features/bulk/index.js";
 import { DryRun } from "../src/features/flow-control/demand.js";
 import { Engine } from "../src/index.js";
 import { Dice } from "./dice.js";
-import { Bench, stream } from "./kit.js";
+import { Flow, type Job } from "./flow-bench.js";
+import { stream } from "./kit.js";
 import { Transcript } from "./transcript.js";
 
 const limits = LimitService.method;
 const scheduling = SchedulingService.method;
 const worker = WorkerService.method;
-type Job = MessageInitShape<typeof EnqueueRequestSchema>;
-
-class Flow extends Bench {
-  namespace: string | undefined;
-
-  command<M extends DescMethodUnary>(method: M, request: MessageInitShape<M["input"]>) {
-    const body = toBinary(method.input, create(method.input, request));
-    return { verb: findVerb(method)!, body, namespace: this.namespace };
-  }
-
-  call<M extends DescMethodUnary>(method: M, request: MessageInitShape<M["input"]>) {
-    const { bytes, refusal } = this.apply(this.command(method, request));
-    if (refusal !== undefined) throw new Error(`${refusal.reason}: ${refusal.message}`);
-    return fromBinary<M["output"]>(method.output, bytes!);
-  }
-
-  read<M extends DescMethodUnary>(method: M, request: MessageInitShape<M["input"]>) {
-    const reads = this.engine.reads({ flags: 0, namespace: this.namespace ?? "" });
-    return create<M["output"]>(method.output, reads.query(method, create(method.input, request), this.nowMs) as never);
-  }
-
-  add(count: number, job: (i: number) => Job): string[] {
-    return this.call(worker.enqueueBatch, { jobs: Array.from({ length: count }, (_, i) => job(i)) }).jobIds;
-  }
-
-  fetch(count: number, queue = "q") {
-    return this.call(worker.fetchBatch, { queues: [queue], count }).jobs;
-  }
-
-  ack(jobs: { jobId: string }[]): void {
-    if (jobs.length > 0) this.call(worker.ackBatch, { items: jobs.map(({ jobId }) => ({ jobId })) });
-  }
-
-  /** Logs ticks until no timer is due, and returns their number. */
-  settle(): number {
-    let ticks = 0;
-    for (; this.engine.nextTimerMs() <= this.nowMs; ticks++) this.apply({ verb: Verb.TICK });
-    return ticks;
-  }
-
-  /** Returns how many nodes of the tree `work` updates. */
-  updatesOf(work: () => void): number {
-    const before = this.engine.flowMetrics.updates;
-    work();
-    return this.engine.flowMetrics.updates - before;
-  }
-}
 
 const inGroup = (group: string): Job => ({ queue: "q", flow: { group } });
 const withKey = (key: string, queue = "q"): Job => ({ queue, flow: { group: key, limits: [{ name: "tenant", key }] } });

@@ -6,6 +6,7 @@ import { beforeAll, expect, test } from "vitest";
 import { type GoldenLog, goldenLogOf, recordGolden, replayGolden } from "./golden.js";
 import { modelledVerbs } from "./model/model.js";
 import { randomProgram } from "./program.js";
+import { randomBreakerProgram } from "./program-breakers.js";
 import { randomFamilyProgram } from "./program-families.js";
 import { randomFlowProgram } from "./program-flow.js";
 import { EngineRun } from "./steps/run.js";
@@ -23,6 +24,8 @@ const steps = 120;
 const firstSeed = 2_021;
 /** This program with flow control has all of its verbs. */
 const flowSeed = 1;
+/** This program trips circuit breakers. */
+const breakerSeed = 2;
 /** This program also writes output. */
 const familySeed = 2_035;
 
@@ -45,6 +48,7 @@ beforeAll(async () => {
     recordGolden(firstSeed + i, randomProgram(firstSeed + i, steps)),
   );
   logs.push(recordGolden(flowSeed, randomFlowProgram(flowSeed, steps)));
+  logs.push(recordGolden(breakerSeed, randomBreakerProgram(breakerSeed, steps)));
   logs.push(recordGolden(familySeed, randomFamilyProgram(familySeed, steps)));
   logs.push(await recordGoldenWorkflows());
   writeFileSync(new URL(current, folder), `${JSON.stringify(logs)}\n`);

@@ -29,6 +29,8 @@ export class Invariants {
   #namespace = "";
   #servingMs = 0;
   #lastFence = 0;
+  /** Whether a limit has had a circuit breaker, so that an outage may have excused failures. */
+  #hasBreaker = false;
   readonly #jobs = new Map<string, JobHistory>();
   readonly #budgets = new BudgetInvariants();
   readonly #requests = new RequestInvariants();
@@ -87,6 +89,7 @@ export class Invariants {
     this.#namespace = command.namespace ?? "";
     for (const { jobId } of reportsIn(command)) if (this.#jobs.has(jobId)) this.#job(jobId).revokedIn = undefined;
     if (this.#requests.isReplay(command, outcome, this.#servingMs) || outcome.kind === "refused") return;
+    this.#hasBreaker ||= command.verb === "putLimit" && command.breaker;
     switch (command.verb) {
       case "enqueue":
         if (outcome.kind === "enqueued") this.#added(command.job, outcome.jobId, outcome.status);
@@ -362,8 +365,9 @@ export class Invariants {
     const max = job.max || attemptsDefault;
     const dead = outcome.status === "dead";
     const isLast = dead || outcome.status === "held";
+    const mayBeExcused = this.#hasBreaker && !isLast && !final && max > 1;
     assert(
-      isLast === (final || job.attempt - job.before >= max),
+      mayBeExcused || isLast === (final || job.attempt - job.before >= max),
       `attempts: ${jobId} is ${outcome.status} after attempt ${job.attempt} of ${max}`,
     );
     assert(isLast || (outcome.nextAttemptMs ?? 0) >= this.#nowMs, `attempts: ${jobId}: next attempt in the past`);

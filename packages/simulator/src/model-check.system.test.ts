@@ -5,6 +5,7 @@ import { planted, plantedInFamilies, plantedInFlow } from "./injected-bugs.js";
 import { Model } from "./model/model.js";
 import { type Coverage, checkProgram, checkSeed, Disagreement, noCoverage } from "./model-check.js";
 import { randomProgram } from "./program.js";
+import { randomBreakerProgram } from "./program-breakers.js";
 import { randomFamilyProgram } from "./program-families.js";
 import { randomFlowProgram } from "./program-flow.js";
 import { randomWaitProgram } from "./program-waits.js";
@@ -120,6 +121,14 @@ test("engine and model agree on limits, groups and sequences", async () => {
     if (lacking().length < before) console.log(`Add ${seed} to the fixed seeds of flow control to save time.`);
   }
   expect(lacking()).toEqual([]);
+});
+
+test("engine and model agree on circuit breakers, and a tripped key grants one lease in each pause", async () => {
+  const coverage = noCoverage();
+  await forEachSeed([1, 2, 4], 0.2, (seed) => checkSeed(seed, steps, coverage, randomBreakerProgram));
+  if (requestedSeed !== undefined) return;
+  const outcomes = ["key tripped", "key probed", "key recovering", "job stepped aside", "resetLimitKey limitKey"];
+  expect(outcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);
 });
 
 test("engine and model agree on children, decisions and output", async () => {

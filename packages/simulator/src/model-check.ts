@@ -9,6 +9,7 @@ import { findDeadlockedJob } from "./model/deadlocks.js";
 import { allKeys, isRecovering, stateOf } from "./model/limits.js";
 import { Model } from "./model/model.js";
 import { unpredicted } from "./model/worker-verbs.js";
+import { ProbeCheck } from "./probe-check.js";
 import { randomProgram } from "./program.js";
 import { ProgramRunner } from "./program-runner.js";
 import { Rng } from "./random.js";
@@ -80,6 +81,7 @@ export async function checkProgram(
   const invariants = new Invariants();
   const subject = new Subject();
   const events = new EventCheck();
+  const probes = new ProbeCheck();
   const schedules = new ScheduleCheck();
   let running: RunningCut | undefined;
   const rejected: Command[] = [];
@@ -135,6 +137,12 @@ export async function checkProgram(
       for (const { cause } of model.state.revoked) count(coverage.outcomes, `lease revoked, ${cause}`);
       for (const key of allKeys(model.state))
         count(coverage.outcomes, `key ${key.saver ? "saving room" : stateOf(model.state, key)}`);
+      for (const { breaker } of allKeys(model.state)) {
+        if (breaker?.recoveryUnits) count(coverage.outcomes, "key recovering");
+        if (breaker?.outage?.probes) count(coverage.outcomes, "key probed");
+        if (breaker?.outage?.aside.length) count(coverage.outcomes, "job stepped aside");
+      }
+      probes.check(subject, model.state, entry);
       compare(subject, player, entry);
       events.check(subject, (id) => model.state.jobs.get(id), (entry.clockStepMs ?? 0) < 0 ? entry.index : undefined);
       checkReady(subject.takeReady(), shut, player.model);

@@ -7,8 +7,9 @@ import { queues, some } from "./program-parts.js";
 import { Rng } from "./random.js";
 import type { JobToAdd, Move, Spec, Step } from "./spec.js";
 
-const limitNames = ["tenant", "api", "tokens"] as const;
-const keys = ["x", "x", "x", "y", ""] as const;
+export const limitNames = ["tenant", "api", "tokens"] as const;
+export const keys = ["x", "x", "x", "y", ""] as const;
+export const noBreaker = { breaker: false, breakerFailures: 0, breakerGiveUpMs: 0 };
 const groups = ["g1", "g1", "g2", "g3"] as const;
 const modes = ["", "append", "replace", "replace", "collect", "collect", "cancel"] as const;
 
@@ -159,6 +160,7 @@ class Flows {
       patterns,
       concurrency: this.rng.pick([0, 1, 2, 2, 3, 3]),
       ...rate,
+      ...noBreaker,
     };
   }
 

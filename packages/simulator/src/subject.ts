@@ -309,6 +309,7 @@ export class Subject {
           content: _content,
           lastRunMs: _lastRunMs,
           recentOutcomes: _outcomes,
+          pauseId: _pauseId,
           nextMs,
           lastSlotMs,
           bufferedMs,

@@ -526,7 +526,7 @@ func (c *Client) Events(ctx context.Context, o ListEventsOptions) (EventPage, er
 	request.Limit = check.Limit("limit", o.Limit, 1000)
 	request.Queues = o.Queues
 	request.JobIds = o.JobIDs
-	request.Types = convert.CheckedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap")
+	request.Types = convert.CheckedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered", "gap")
 	request.WorkerId = o.WorkerID
 	request.NewestFirst = o.NewestFirst
 	request.BeforeSeq = o.Before
@@ -1552,6 +1552,19 @@ type LimitOptions struct {
 	// the limit in `flow.limits` all share one key, the empty string, and each has a cost of 1. To create or change
 	// a limit with patterns, you also need the permission `queues:configure`. The list can have at most 25 items.
 	Patterns []string
+
+	// Breaker gives each key a circuit breaker, so that an outage uses up no attempts. A key trips when several of
+	// its jobs fail in a row. Its jobs then wait and their failures use no attempts, while one of them starts as a
+	// probe every 5 to 60 seconds. When a probe succeeds, the others start gradually.
+	Breaker bool
+
+	// BreakerFailures is how many jobs of a key must fail in a row to trip the circuit breaker. Only the first
+	// failure of each job or step counts. The default is 5. The largest allowed value is 1,000,000.
+	BreakerFailures int
+
+	// BreakerGiveUp is how long a key can stay tripped before its failures use attempts again. The default is a
+	// day. The longest allowed duration is 366 days.
+	BreakerGiveUp time.Duration
 }
 
 // Put creates a limit, or changes the limit that has the same name. You can call this method at every startup,
@@ -1570,6 +1583,9 @@ func (g *Limits) Put(ctx context.Context, name string, o LimitOptions, options .
 	request.PeriodMs = convert.DurationIn[int64](check, "period", o.Period, time.Millisecond)
 	request.Burst = check.Uint32("burst", o.Burst)
 	request.Patterns = o.Patterns
+	request.Breaker = o.Breaker
+	request.BreakerFailures = check.Uint32("breaker_failures", o.BreakerFailures)
+	request.BreakerGiveUpMs = convert.DurationIn[int64](check, "breaker_give_up", o.BreakerGiveUp, time.Millisecond)
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.limit.PutLimit, request, options...)
 	return decodeLimitInfo(response.GetLimit()), err
 }
@@ -1686,6 +1702,38 @@ func (g *Limits) Resume(ctx context.Context, name string, key string, options ..
 	return decodeLimitKeyInfo(response.GetKey()), err
 }
 
+// Probe lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job
+// succeeds, the key recovers gradually. The request has no effect on a key that is not tripped.
+//
+// name: The name of the limit.
+//
+// key: The key to probe. The empty key stands for the jobs that use the limit without a key.
+//
+// Result: The key's settings, state and usage after the change.
+func (g *Limits) Probe(ctx context.Context, name string, key string, options ...corvo.CallOption) (LimitKeyInfo, error) {
+	check, request := new(convert.Check), new(corvov1.ProbeLimitKeyRequest)
+	request.Name = name
+	request.Key = key
+	response, err := checkedCall(ctx, g.c, check, g.c.rpc.limit.ProbeLimitKey, request, options...)
+	return decodeLimitKeyInfo(response.GetKey()), err
+}
+
+// Reset makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full
+// capacity at once. The key keeps its own capacity and its pause.
+//
+// name: The name of the limit.
+//
+// key: The key to reset. The empty key stands for the jobs that use the limit without a key.
+//
+// Result: The key's settings, state and usage after the change.
+func (g *Limits) Reset(ctx context.Context, name string, key string, options ...corvo.CallOption) (LimitKeyInfo, error) {
+	check, request := new(convert.Check), new(corvov1.ResetLimitKeyRequest)
+	request.Name = name
+	request.Key = key
+	response, err := checkedCall(ctx, g.c, check, g.c.rpc.limit.ResetLimitKey, request, options...)
+	return decodeLimitKeyInfo(response.GetKey()), err
+}
+
 // ListLimitKeysOptions holds the options of [Limits.Keys].
 type ListLimitKeysOptions struct {
 	// Key returns only this key, even if it is not in use.
@@ -1696,8 +1744,8 @@ type ListLimitKeysOptions struct {
 }
 
 // Keys returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed
-// only while it has unfinished jobs, has settings from `Limits.SetKey`, is paused, or has recent usage that
-// still counts against its rate limit.
+// only while it has unfinished jobs, has settings from `Limits.SetKey`, is paused, or has recent usage or
+// failures that still count for its rate limit or circuit breaker.
 //
 // name: The name of the limit.
 func (g *Limits) Keys(ctx context.Context, name string, o ListLimitKeysOptions) (LimitKeys, error) {
@@ -1799,7 +1847,7 @@ func (g *Webhooks) Set(ctx context.Context, url string, o WebhookOptions, option
 	check, request := new(convert.Check), new(corvov1.SetWebhookRequest)
 	request.Url = url
 	request.Id = convert.NotEmptyText(check, "id", o.ID)
-	request.Events = convert.CheckedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap", "*")
+	request.Events = convert.CheckedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered", "gap", "*")
 	request.Secret = o.Secret
 	request.Enabled = o.Enabled
 	request.RetryLimit = check.Int32("retry_limit", o.RetryLimit)
@@ -2703,12 +2751,12 @@ type Condition struct {
 	Severity ConditionSeverity
 
 	// Area is the part of Corvo that the problem belongs to. `cluster`, `node`, `disk`, `archive`, `backup`,
-	// `settings` and `access` concern the server, and `queues`, `workers`, `holds`, `budgets`, `webhooks` and
-	// `namespace` its jobs.
+	// `settings` and `access` concern the server, and `queues`, `workers`, `holds`, `limits`, `budgets`, `webhooks`
+	// and `namespace` its jobs.
 	Area string
 
-	// Subject is the name of the affected node, flag, queue, budget, webhook or namespace. It is empty if there is
-	// no such name.
+	// Subject is the name of the affected node, flag, queue, limit, budget, webhook or namespace. It is empty if
+	// there is none.
 	Subject string
 
 	// Since is when the problem started, or when the server noticed it. It is not set if the server cannot tell.
@@ -3919,8 +3967,8 @@ type LimitInfo struct {
 	// Pending is the number of pending jobs that use the limit.
 	Pending int64
 
-	// OpenKeys is the number of keys that are neither paused nor at their concurrency or rate limit. It counts only
-	// keys that `Limits.Keys` can list, such as those with unfinished jobs.
+	// OpenKeys is the number of keys that let jobs start. It counts only keys that `Limits.Keys` can list, such as
+	// those with unfinished jobs.
 	OpenKeys int64
 
 	// FullKeys is the number of keys that are at their concurrency or rate limit.
@@ -3937,6 +3985,18 @@ type LimitInfo struct {
 
 	// Queue name patterns. The limit applies to every job in a matching queue.
 	Patterns []string
+
+	// Breaker is true if the limit has a circuit breaker.
+	Breaker bool
+
+	// BreakerFailures is how many jobs of a key must fail in a row to trip the circuit breaker.
+	BreakerFailures int
+
+	// BreakerGiveUp is how long a key can stay tripped before its failures use attempts again.
+	BreakerGiveUp time.Duration
+
+	// TrippedKeys is the number of keys that have tripped the circuit breaker, and are not paused.
+	TrippedKeys int64
 }
 
 // LimitKeyInfo is the state of one key of a limit.
@@ -3971,7 +4031,8 @@ type LimitKeyInfo struct {
 	// Pending is the number of pending jobs that use the key.
 	Pending int64
 
-	// OpensAt is when the key lets jobs start again, if it is waiting for its rate limit or for a pause to expire.
+	// OpensAt is when the key lets jobs start again, if it is waiting for its rate limit, a pause or the next
+	// probe.
 	OpensAt time.Time
 
 	// Holders lists up to 10 of the running jobs that use the key.
@@ -3979,6 +4040,9 @@ type LimitKeyInfo struct {
 
 	// Own is the concurrency and rate settings that you gave this key with `Limits.SetKey`, if any.
 	Own *LimitOverride
+
+	// Breaker is what the limit's circuit breaker knows about the key. It is not set while the key is healthy.
+	Breaker *BreakerStatus
 }
 
 // LimitHolder is a running job that counts against one key of a limit, such as one customer's key.
@@ -4011,6 +4075,34 @@ type LimitOverride struct {
 	// Burst is how many of the key's jobs can start at once after an idle period. Costs count as they do for
 	// `Rate`.
 	Burst int
+}
+
+// BreakerStatus is the circuit breaker's view of a key whose jobs have failed recently. Corvo forgets it after
+// an hour in which the key has had no failure and no probe.
+type BreakerStatus struct {
+	// Failures is how many jobs have failed for their first time since the key's latest success. The count stops
+	// when the key trips.
+	Failures int
+
+	// TrippedAt is when the key tripped, if it is tripped now.
+	TrippedAt time.Time
+
+	// Error is the start of the latest error of a tripped key.
+	Error string
+
+	// NextProbeAt is when a tripped key lets its next job start. The time is in the past if no job or worker has
+	// been available since.
+	NextProbeAt time.Time
+
+	// Probes is how many jobs have started since the key tripped.
+	Probes int
+
+	// GivesUpAt is when the failures of a tripped key begin to use attempts again.
+	GivesUpAt time.Time
+
+	// RecoveryUnits is the units that the running jobs of a recovering key can use for now. It is 0 unless the key
+	// is recovering.
+	RecoveryUnits int64
 }
 
 // LimitKeys is the result of `Limits.Keys`.
@@ -5625,6 +5717,10 @@ func decodeLimitInfo(message *corvov1.Limit) (value LimitInfo) {
 	value.Starts = message.GetStarts()
 	value.BurstIsSet = message.GetBurstIsSet()
 	value.Patterns = message.GetPatterns()
+	value.Breaker = message.GetBreaker()
+	value.BreakerFailures = int(message.GetBreakerFailures())
+	value.BreakerGiveUp = time.Duration(message.GetBreakerGiveUpMs()) * time.Millisecond
+	value.TrippedKeys = message.GetTrippedKeys()
 	return value
 }
 
@@ -5644,6 +5740,7 @@ func decodeLimitKeyInfo(message *corvov1.LimitKey) (value LimitKeyInfo) {
 	value.OpensAt = convert.TimeOf(message.GetOpensAt())
 	value.Holders = convert.MapList(message.GetHolders(), func(item *corvov1.LimitHolder) LimitHolder { return decodeLimitHolder(item) })
 	value.Own = convert.DecodeIfSet(message.GetOwn(), decodeLimitOverride)
+	value.Breaker = convert.DecodeIfSet(message.GetBreaker(), decodeBreakerStatus)
 	return value
 }
 
@@ -5666,6 +5763,20 @@ func decodeLimitOverride(message *corvov1.LimitOverride) (value LimitOverride) {
 	value.Rate = int(message.GetRate())
 	value.Period = time.Duration(message.GetPeriodMs()) * time.Millisecond
 	value.Burst = int(message.GetBurst())
+	return value
+}
+
+func decodeBreakerStatus(message *corvov1.BreakerStatus) (value BreakerStatus) {
+	if message == nil {
+		return value
+	}
+	value.Failures = int(message.GetFailures())
+	value.TrippedAt = convert.TimeOf(message.GetTrippedAt())
+	value.Error = message.GetError()
+	value.NextProbeAt = convert.TimeOf(message.GetNextProbeAt())
+	value.Probes = int(message.GetProbes())
+	value.GivesUpAt = convert.TimeOf(message.GetGivesUpAt())
+	value.RecoveryUnits = message.GetRecoveryUnits()
 	return value
 }
 
@@ -6039,9 +6150,10 @@ const (
 	WaitCodeWorkersBusy WaitCode = "workers_busy"
 
 	// A concurrency or rate limit is keeping the job from starting. `name` is the limit's name, and `key` is the
-	// job's key for that limit, such as a customer ID. `detail` is `full`, `rate_limited` or `paused`. `limit` is
-	// the capacity and `current` is how much of it is in use. `job_ids` lists some of the running jobs that use
-	// this capacity, and `workers` lists their workers. `until` says when jobs can start again, if known.
+	// job's key for that limit, such as a customer ID. `detail` is `full`, `rate_limited`, `paused`, `tripped` or
+	// `recovering`. `limit` is the capacity and `current` is how much of it is in use. `job_ids` lists some of the
+	// running jobs that use this capacity, and `workers` lists their workers. `until` says when jobs can start
+	// again, if known. For a key that has tripped its circuit breaker, `at` says when it did.
 	WaitCodeLimit WaitCode = "limit"
 
 	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, and `job_ids` has the ID
@@ -6127,6 +6239,12 @@ const (
 
 	// Set the rate of the limit in `name` for `key` to `value`.
 	RemedyActionSetLimitRate RemedyAction = "set_limit_rate"
+
+	// Let the limit in `name` start a probe for `key` now.
+	RemedyActionProbeLimit RemedyAction = "probe_limit"
+
+	// Reset the circuit breaker of the limit in `name` for `key`.
+	RemedyActionResetLimit RemedyAction = "reset_limit"
 )
 
 // ConditionKind is the kinds of conditions.
@@ -6296,6 +6414,9 @@ const (
 
 	// The node's files still contain jobs that were deleted longer ago than `--erase-within`.
 	ConditionKindErasureDelayed ConditionKind = "erasure_delayed"
+
+	// Keys of a limit have tripped its circuit breaker, so their jobs wait for an outage to end.
+	ConditionKindBreakerTripped ConditionKind = "breaker_tripped"
 )
 
 // ConditionSeverity is how serious a condition is.
@@ -6330,4 +6451,8 @@ const (
 
 	// An operator or a worker has paused the key.
 	LimitKeyStatePaused LimitKeyState = "paused"
+
+	// The key's jobs keep failing, so the limit's circuit breaker lets only one start from time to time, as a
+	// probe.
+	LimitKeyStateTripped LimitKeyState = "tripped"
 )

@@ -153,7 +153,14 @@ export const relations = {
     { anyOf: [hasMode("collect"), { properties: { size: zero } }] },
     when("mode", "collect", { properties: { size: { type: "integer", minimum: 2 } }, required: ["size"] }),
   ],
-  PutLimitRequest: [implies({ properties: { rate: zero } }, withoutRate), oneOf(every("queues patterns", someItems))],
+  PutLimitRequest: [
+    implies({ properties: { rate: zero } }, withoutRate),
+    implies(
+      { properties: { breaker: { enum: [false, null] } } },
+      { properties: every("breaker_failures breaker_give_up_ms", zero) },
+    ),
+    oneOf(every("queues patterns", someItems)),
+  ],
   FetchRequest: ofFetch,
   FetchBatchRequest: ofFetch,
   SetLimitKeyRequest: [when("rate", 0, withoutRate)],

@@ -83,9 +83,10 @@ const (
 	// how much of it is in use, and `workers` lists some of them. `ListQueues` omits these details.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_WORKERS_BUSY ExplainReasonCode = 21
 	// A concurrency or rate limit is keeping the job from starting. `name` is the limit's name, and `key` is the job's
-	// key for that limit, such as a customer ID. `detail` is `full`, `rate_limited` or `paused`. `limit` is the capacity
-	// and `current` is how much of it is in use. `job_ids` lists some of the running jobs that use this capacity, and
-	// `workers` lists their workers. `until` says when jobs can start again, if known.
+	// key for that limit, such as a customer ID. `detail` is `full`, `rate_limited`, `paused`, `tripped` or
+	// `recovering`. `limit` is the capacity and `current` is how much of it is in use. `job_ids` lists some of the
+	// running jobs that use this capacity, and `workers` lists their workers. `until` says when jobs can start again, if
+	// known. For a key that has tripped its circuit breaker, `at` says when it did.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_LIMIT ExplainReasonCode = 22
 	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, and `job_ids` has the ID of the
 	// job at the front of the sequence. `name` contains the state of that front job.
@@ -245,27 +246,33 @@ const (
 	RemedyAction_REMEDY_ACTION_SET_LIMIT_CONCURRENCY RemedyAction = 14
 	// Set the rate of the limit in `name` for `key` to `value`.
 	RemedyAction_REMEDY_ACTION_SET_LIMIT_RATE RemedyAction = 15
+	// Let the limit in `name` start a probe for `key` now.
+	RemedyAction_REMEDY_ACTION_PROBE_LIMIT RemedyAction = 340
+	// Reset the circuit breaker of the limit in `name` for `key`.
+	RemedyAction_REMEDY_ACTION_RESET_LIMIT RemedyAction = 341
 )
 
 // Enum value maps for RemedyAction.
 var (
 	RemedyAction_name = map[int32]string{
-		0:  "REMEDY_ACTION_UNSPECIFIED",
-		1:  "REMEDY_ACTION_RETRY",
-		2:  "REMEDY_ACTION_CANCEL",
-		3:  "REMEDY_ACTION_CANCEL_BY_FORCE",
-		4:  "REMEDY_ACTION_CANCEL_AND_UNDO",
-		5:  "REMEDY_ACTION_APPROVE",
-		6:  "REMEDY_ACTION_SIGNAL",
-		7:  "REMEDY_ACTION_EXPLAIN",
-		8:  "REMEDY_ACTION_LIST_STEPS",
-		9:  "REMEDY_ACTION_LIST_BUDGETS",
-		10: "REMEDY_ACTION_RESUME_QUEUE",
-		11: "REMEDY_ACTION_RESUME_QUEUES",
-		12: "REMEDY_ACTION_SET_QUEUE_CONCURRENCY",
-		13: "REMEDY_ACTION_RESUME_LIMIT",
-		14: "REMEDY_ACTION_SET_LIMIT_CONCURRENCY",
-		15: "REMEDY_ACTION_SET_LIMIT_RATE",
+		0:   "REMEDY_ACTION_UNSPECIFIED",
+		1:   "REMEDY_ACTION_RETRY",
+		2:   "REMEDY_ACTION_CANCEL",
+		3:   "REMEDY_ACTION_CANCEL_BY_FORCE",
+		4:   "REMEDY_ACTION_CANCEL_AND_UNDO",
+		5:   "REMEDY_ACTION_APPROVE",
+		6:   "REMEDY_ACTION_SIGNAL",
+		7:   "REMEDY_ACTION_EXPLAIN",
+		8:   "REMEDY_ACTION_LIST_STEPS",
+		9:   "REMEDY_ACTION_LIST_BUDGETS",
+		10:  "REMEDY_ACTION_RESUME_QUEUE",
+		11:  "REMEDY_ACTION_RESUME_QUEUES",
+		12:  "REMEDY_ACTION_SET_QUEUE_CONCURRENCY",
+		13:  "REMEDY_ACTION_RESUME_LIMIT",
+		14:  "REMEDY_ACTION_SET_LIMIT_CONCURRENCY",
+		15:  "REMEDY_ACTION_SET_LIMIT_RATE",
+		340: "REMEDY_ACTION_PROBE_LIMIT",
+		341: "REMEDY_ACTION_RESET_LIMIT",
 	}
 	RemedyAction_value = map[string]int32{
 		"REMEDY_ACTION_UNSPECIFIED":           0,
@@ -284,6 +291,8 @@ var (
 		"REMEDY_ACTION_RESUME_LIMIT":          13,
 		"REMEDY_ACTION_SET_LIMIT_CONCURRENCY": 14,
 		"REMEDY_ACTION_SET_LIMIT_RATE":        15,
+		"REMEDY_ACTION_PROBE_LIMIT":           340,
+		"REMEDY_ACTION_RESET_LIMIT":           341,
 	}
 )
 
@@ -922,7 +931,7 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\x1eEXPLAIN_REASON_CODE_CANCELLING\x10\x1b\x12(\n" +
 	"$EXPLAIN_REASON_CODE_HANDLER_STOPPING\x10\x1d\x12\x1e\n" +
 	"\x1aEXPLAIN_REASON_CODE_PARKED\x10\x1c\x12#\n" +
-	"\x1fEXPLAIN_REASON_CODE_HANDED_BACK\x10P*\x89\x04\n" +
+	"\x1fEXPLAIN_REASON_CODE_HANDED_BACK\x10P*\xc9\x04\n" +
 	"\fRemedyAction\x12\x1d\n" +
 	"\x19REMEDY_ACTION_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13REMEDY_ACTION_RETRY\x10\x01\x12\x18\n" +
@@ -940,7 +949,9 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"#REMEDY_ACTION_SET_QUEUE_CONCURRENCY\x10\f\x12\x1e\n" +
 	"\x1aREMEDY_ACTION_RESUME_LIMIT\x10\r\x12'\n" +
 	"#REMEDY_ACTION_SET_LIMIT_CONCURRENCY\x10\x0e\x12 \n" +
-	"\x1cREMEDY_ACTION_SET_LIMIT_RATE\x10\x0f2\x98\x01\n" +
+	"\x1cREMEDY_ACTION_SET_LIMIT_RATE\x10\x0f\x12\x1e\n" +
+	"\x19REMEDY_ACTION_PROBE_LIMIT\x10\xd4\x02\x12\x1e\n" +
+	"\x19REMEDY_ACTION_RESET_LIMIT\x10\xd5\x022\x98\x01\n" +
 	"\x0eExplainService\x12\x85\x01\n" +
 	"\n" +
 	"ExplainJob\x12\x1b.corvo.v1.ExplainJobRequest\x1a\x1c.corvo.v1.ExplainJobResponse\"<\xa2\xb5\x18\x10\n" +

@@ -42,6 +42,8 @@ const (
 	LimitKeyState_LIMIT_KEY_STATE_RATE_LIMITED LimitKeyState = 3
 	// An operator or a worker has paused the key.
 	LimitKeyState_LIMIT_KEY_STATE_PAUSED LimitKeyState = 4
+	// The key's jobs keep failing, so the limit's circuit breaker lets only one start from time to time, as a probe.
+	LimitKeyState_LIMIT_KEY_STATE_TRIPPED LimitKeyState = 5
 )
 
 // Enum value maps for LimitKeyState.
@@ -52,6 +54,7 @@ var (
 		2: "LIMIT_KEY_STATE_FULL",
 		3: "LIMIT_KEY_STATE_RATE_LIMITED",
 		4: "LIMIT_KEY_STATE_PAUSED",
+		5: "LIMIT_KEY_STATE_TRIPPED",
 	}
 	LimitKeyState_value = map[string]int32{
 		"LIMIT_KEY_STATE_UNSPECIFIED":  0,
@@ -59,6 +62,7 @@ var (
 		"LIMIT_KEY_STATE_FULL":         2,
 		"LIMIT_KEY_STATE_RATE_LIMITED": 3,
 		"LIMIT_KEY_STATE_PAUSED":       4,
+		"LIMIT_KEY_STATE_TRIPPED":      5,
 	}
 )
 
@@ -110,8 +114,8 @@ type Limit struct {
 	UnitsUsed int64 `protobuf:"varint,7,opt,name=units_used,json=unitsUsed,proto3" json:"units_used,omitempty"`
 	// The number of pending jobs that use the limit.
 	Pending int64 `protobuf:"varint,8,opt,name=pending,proto3" json:"pending,omitempty"`
-	// The number of keys that are neither paused nor at their concurrency or rate limit. It counts only keys that
-	// `ListLimitKeys` can list, such as those with unfinished jobs.
+	// The number of keys that let jobs start. It counts only keys that `ListLimitKeys` can list, such as those with
+	// unfinished jobs.
 	OpenKeys int64 `protobuf:"varint,9,opt,name=open_keys,json=openKeys,proto3" json:"open_keys,omitempty"`
 	// The number of keys that are at their concurrency or rate limit.
 	FullKeys int64 `protobuf:"varint,10,opt,name=full_keys,json=fullKeys,proto3" json:"full_keys,omitempty"`
@@ -123,6 +127,14 @@ type Limit struct {
 	BurstIsSet bool `protobuf:"varint,13,opt,name=burst_is_set,json=burstIsSet,proto3" json:"burst_is_set,omitempty"`
 	// Queue name patterns. The limit applies to every job in a matching queue.
 	Patterns []string `protobuf:"bytes,14,rep,name=patterns,proto3" json:"patterns,omitempty"`
+	// True if the limit has a circuit breaker.
+	Breaker bool `protobuf:"varint,15,opt,name=breaker,proto3" json:"breaker,omitempty"`
+	// How many jobs of a key must fail in a row to trip the circuit breaker.
+	BreakerFailures uint32 `protobuf:"varint,16,opt,name=breaker_failures,json=breakerFailures,proto3" json:"breaker_failures,omitempty"`
+	// How long a key can stay tripped before its failures use attempts again, in milliseconds.
+	BreakerGiveUpMs int64 `protobuf:"varint,17,opt,name=breaker_give_up_ms,json=breakerGiveUpMs,proto3" json:"breaker_give_up_ms,omitempty"`
+	// The number of keys that have tripped the circuit breaker, and are not paused.
+	TrippedKeys int64 `protobuf:"varint,18,opt,name=tripped_keys,json=trippedKeys,proto3" json:"tripped_keys,omitempty"`
 	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
 	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -257,6 +269,34 @@ func (x *Limit) GetPatterns() []string {
 	return nil
 }
 
+func (x *Limit) GetBreaker() bool {
+	if x != nil {
+		return x.Breaker
+	}
+	return false
+}
+
+func (x *Limit) GetBreakerFailures() uint32 {
+	if x != nil {
+		return x.BreakerFailures
+	}
+	return 0
+}
+
+func (x *Limit) GetBreakerGiveUpMs() int64 {
+	if x != nil {
+		return x.BreakerGiveUpMs
+	}
+	return 0
+}
+
+func (x *Limit) GetTrippedKeys() int64 {
+	if x != nil {
+		return x.TrippedKeys
+	}
+	return 0
+}
+
 func (x *Limit) GetVersion() string {
 	if x != nil {
 		return x.Version
@@ -287,12 +327,14 @@ type LimitKey struct {
 	UnitsUsed int64 `protobuf:"varint,8,opt,name=units_used,json=unitsUsed,proto3" json:"units_used,omitempty"`
 	// The number of pending jobs that use the key.
 	Pending int64 `protobuf:"varint,9,opt,name=pending,proto3" json:"pending,omitempty"`
-	// When the key lets jobs start again, if it is waiting for its rate limit or for a pause to expire.
+	// When the key lets jobs start again, if it is waiting for its rate limit, a pause or the next probe.
 	OpensAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=opens_at,json=opensAt,proto3" json:"opens_at,omitempty"`
 	// Up to 10 of the running jobs that use the key.
 	Holders []*LimitHolder `protobuf:"bytes,11,rep,name=holders,proto3" json:"holders,omitempty"`
 	// The concurrency and rate settings that you gave this key with `SetLimitKey`, if any.
 	Own *LimitOverride `protobuf:"bytes,12,opt,name=own,proto3" json:"own,omitempty"`
+	// What the limit's circuit breaker knows about the key. It is not set while the key is healthy.
+	Breaker *BreakerStatus `protobuf:"bytes,13,opt,name=breaker,proto3" json:"breaker,omitempty"`
 	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
 	Version string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
 	// Identifies the latest pause. Send it when you resume, so that you do not end someone else's newer pause.
@@ -415,6 +457,13 @@ func (x *LimitKey) GetOwn() *LimitOverride {
 	return nil
 }
 
+func (x *LimitKey) GetBreaker() *BreakerStatus {
+	if x != nil {
+		return x.Breaker
+	}
+	return nil
+}
+
 func (x *LimitKey) GetVersion() string {
 	if x != nil {
 		return x.Version
@@ -427,6 +476,107 @@ func (x *LimitKey) GetPauseId() string {
 		return x.PauseId
 	}
 	return ""
+}
+
+// The circuit breaker's view of a key whose jobs have failed recently. Corvo forgets it after an hour in which the key
+// has had no failure and no probe.
+type BreakerStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many jobs have failed for their first time since the key's latest success. The count stops when the key trips.
+	Failures uint32 `protobuf:"varint,1,opt,name=failures,proto3" json:"failures,omitempty"`
+	// When the key tripped, if it is tripped now.
+	TrippedAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=tripped_at,json=trippedAt,proto3" json:"tripped_at,omitempty"`
+	// The start of the latest error of a tripped key.
+	Error string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	// When a tripped key lets its next job start. The time is in the past if no job or worker has been available since.
+	NextProbeAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=next_probe_at,json=nextProbeAt,proto3" json:"next_probe_at,omitempty"`
+	// How many jobs have started since the key tripped.
+	Probes uint32 `protobuf:"varint,5,opt,name=probes,proto3" json:"probes,omitempty"`
+	// When the failures of a tripped key begin to use attempts again.
+	GivesUpAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=gives_up_at,json=givesUpAt,proto3" json:"gives_up_at,omitempty"`
+	// The units that the running jobs of a recovering key can use for now. It is 0 unless the key is recovering.
+	RecoveryUnits int64 `protobuf:"varint,7,opt,name=recovery_units,json=recoveryUnits,proto3" json:"recovery_units,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BreakerStatus) Reset() {
+	*x = BreakerStatus{}
+	mi := &file_corvo_v1_limit_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BreakerStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BreakerStatus) ProtoMessage() {}
+
+func (x *BreakerStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_limit_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BreakerStatus.ProtoReflect.Descriptor instead.
+func (*BreakerStatus) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *BreakerStatus) GetFailures() uint32 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
+func (x *BreakerStatus) GetTrippedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.TrippedAt
+	}
+	return nil
+}
+
+func (x *BreakerStatus) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *BreakerStatus) GetNextProbeAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.NextProbeAt
+	}
+	return nil
+}
+
+func (x *BreakerStatus) GetProbes() uint32 {
+	if x != nil {
+		return x.Probes
+	}
+	return 0
+}
+
+func (x *BreakerStatus) GetGivesUpAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.GivesUpAt
+	}
+	return nil
+}
+
+func (x *BreakerStatus) GetRecoveryUnits() int64 {
+	if x != nil {
+		return x.RecoveryUnits
+	}
+	return 0
 }
 
 // The concurrency and rate settings that `SetLimitKey` has given to one key of a limit. The key takes all other values
@@ -447,7 +597,7 @@ type LimitOverride struct {
 
 func (x *LimitOverride) Reset() {
 	*x = LimitOverride{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[2]
+	mi := &file_corvo_v1_limit_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -459,7 +609,7 @@ func (x *LimitOverride) String() string {
 func (*LimitOverride) ProtoMessage() {}
 
 func (x *LimitOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[2]
+	mi := &file_corvo_v1_limit_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -472,7 +622,7 @@ func (x *LimitOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitOverride.ProtoReflect.Descriptor instead.
 func (*LimitOverride) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *LimitOverride) GetConcurrency() uint32 {
@@ -520,7 +670,7 @@ type LimitHolder struct {
 
 func (x *LimitHolder) Reset() {
 	*x = LimitHolder{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[3]
+	mi := &file_corvo_v1_limit_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -532,7 +682,7 @@ func (x *LimitHolder) String() string {
 func (*LimitHolder) ProtoMessage() {}
 
 func (x *LimitHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[3]
+	mi := &file_corvo_v1_limit_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -545,7 +695,7 @@ func (x *LimitHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitHolder.ProtoReflect.Descriptor instead.
 func (*LimitHolder) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *LimitHolder) GetJobId() string {
@@ -607,6 +757,15 @@ type PutLimitRequest struct {
 	// `flow.limits` all share one key, the empty string, and each has a cost of 1. To create or change a limit with
 	// patterns, you also need the permission `queues:configure`.
 	Patterns []string `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`
+	// Gives each key a circuit breaker, so that an outage uses up no attempts. A key trips when several of its jobs fail
+	// in a row. Its jobs then wait and their failures use no attempts, while one of them starts as a probe every 5 to 60
+	// seconds. When a probe succeeds, the others start gradually.
+	Breaker bool `protobuf:"varint,8,opt,name=breaker,proto3" json:"breaker,omitempty"`
+	// How many jobs of a key must fail in a row to trip the circuit breaker. Only the first failure of each job or step
+	// counts. The default is 5.
+	BreakerFailures uint32 `protobuf:"varint,9,opt,name=breaker_failures,json=breakerFailures,proto3" json:"breaker_failures,omitempty"`
+	// How long a key can stay tripped before its failures use attempts again, in milliseconds. The default is a day.
+	BreakerGiveUpMs int64 `protobuf:"varint,10,opt,name=breaker_give_up_ms,json=breakerGiveUpMs,proto3" json:"breaker_give_up_ms,omitempty"`
 	// Saves the change only if the limit still has this `version`, and otherwise fails with `SETTING_CHANGED`. Use `none`
 	// to require that it does not exist yet.
 	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
@@ -616,7 +775,7 @@ type PutLimitRequest struct {
 
 func (x *PutLimitRequest) Reset() {
 	*x = PutLimitRequest{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[4]
+	mi := &file_corvo_v1_limit_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -628,7 +787,7 @@ func (x *PutLimitRequest) String() string {
 func (*PutLimitRequest) ProtoMessage() {}
 
 func (x *PutLimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[4]
+	mi := &file_corvo_v1_limit_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -641,7 +800,7 @@ func (x *PutLimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLimitRequest.ProtoReflect.Descriptor instead.
 func (*PutLimitRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PutLimitRequest) GetName() string {
@@ -707,6 +866,27 @@ func (x *PutLimitRequest) GetPatterns() []string {
 	return nil
 }
 
+func (x *PutLimitRequest) GetBreaker() bool {
+	if x != nil {
+		return x.Breaker
+	}
+	return false
+}
+
+func (x *PutLimitRequest) GetBreakerFailures() uint32 {
+	if x != nil {
+		return x.BreakerFailures
+	}
+	return 0
+}
+
+func (x *PutLimitRequest) GetBreakerGiveUpMs() int64 {
+	if x != nil {
+		return x.BreakerGiveUpMs
+	}
+	return 0
+}
+
 func (x *PutLimitRequest) GetExpectedVersion() string {
 	if x != nil {
 		return x.ExpectedVersion
@@ -725,7 +905,7 @@ type PutLimitResponse struct {
 
 func (x *PutLimitResponse) Reset() {
 	*x = PutLimitResponse{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[5]
+	mi := &file_corvo_v1_limit_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -737,7 +917,7 @@ func (x *PutLimitResponse) String() string {
 func (*PutLimitResponse) ProtoMessage() {}
 
 func (x *PutLimitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[5]
+	mi := &file_corvo_v1_limit_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -750,7 +930,7 @@ func (x *PutLimitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLimitResponse.ProtoReflect.Descriptor instead.
 func (*PutLimitResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PutLimitResponse) GetLimit() *Limit {
@@ -775,7 +955,7 @@ type GetLimitRequest struct {
 
 func (x *GetLimitRequest) Reset() {
 	*x = GetLimitRequest{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[6]
+	mi := &file_corvo_v1_limit_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -787,7 +967,7 @@ func (x *GetLimitRequest) String() string {
 func (*GetLimitRequest) ProtoMessage() {}
 
 func (x *GetLimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[6]
+	mi := &file_corvo_v1_limit_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -800,7 +980,7 @@ func (x *GetLimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLimitRequest.ProtoReflect.Descriptor instead.
 func (*GetLimitRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetLimitRequest) GetName() string {
@@ -830,7 +1010,7 @@ type GetLimitResponse struct {
 
 func (x *GetLimitResponse) Reset() {
 	*x = GetLimitResponse{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[7]
+	mi := &file_corvo_v1_limit_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -842,7 +1022,7 @@ func (x *GetLimitResponse) String() string {
 func (*GetLimitResponse) ProtoMessage() {}
 
 func (x *GetLimitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[7]
+	mi := &file_corvo_v1_limit_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -855,7 +1035,7 @@ func (x *GetLimitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLimitResponse.ProtoReflect.Descriptor instead.
 func (*GetLimitResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetLimitResponse) GetLimit() *Limit {
@@ -885,7 +1065,7 @@ type ListLimitsRequest struct {
 
 func (x *ListLimitsRequest) Reset() {
 	*x = ListLimitsRequest{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[8]
+	mi := &file_corvo_v1_limit_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -897,7 +1077,7 @@ func (x *ListLimitsRequest) String() string {
 func (*ListLimitsRequest) ProtoMessage() {}
 
 func (x *ListLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[8]
+	mi := &file_corvo_v1_limit_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -910,7 +1090,7 @@ func (x *ListLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLimitsRequest.ProtoReflect.Descriptor instead.
 func (*ListLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListLimitsRequest) GetMinIndex() uint64 {
@@ -933,7 +1113,7 @@ type ListLimitsResponse struct {
 
 func (x *ListLimitsResponse) Reset() {
 	*x = ListLimitsResponse{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[9]
+	mi := &file_corvo_v1_limit_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -945,7 +1125,7 @@ func (x *ListLimitsResponse) String() string {
 func (*ListLimitsResponse) ProtoMessage() {}
 
 func (x *ListLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[9]
+	mi := &file_corvo_v1_limit_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -958,7 +1138,7 @@ func (x *ListLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLimitsResponse.ProtoReflect.Descriptor instead.
 func (*ListLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListLimitsResponse) GetLimits() []*Limit {
@@ -992,7 +1172,7 @@ type DeleteLimitRequest struct {
 
 func (x *DeleteLimitRequest) Reset() {
 	*x = DeleteLimitRequest{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[10]
+	mi := &file_corvo_v1_limit_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1004,7 +1184,7 @@ func (x *DeleteLimitRequest) String() string {
 func (*DeleteLimitRequest) ProtoMessage() {}
 
 func (x *DeleteLimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[10]
+	mi := &file_corvo_v1_limit_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1017,7 +1197,7 @@ func (x *DeleteLimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLimitRequest.ProtoReflect.Descriptor instead.
 func (*DeleteLimitRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DeleteLimitRequest) GetName() string {
@@ -1050,7 +1230,7 @@ type DeleteLimitResponse struct {
 
 func (x *DeleteLimitResponse) Reset() {
 	*x = DeleteLimitResponse{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[11]
+	mi := &file_corvo_v1_limit_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1062,7 +1242,7 @@ func (x *DeleteLimitResponse) String() string {
 func (*DeleteLimitResponse) ProtoMessage() {}
 
 func (x *DeleteLimitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[11]
+	mi := &file_corvo_v1_limit_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1075,7 +1255,7 @@ func (x *DeleteLimitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLimitResponse.ProtoReflect.Descriptor instead.
 func (*DeleteLimitResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{12}
 }
 
 // The parameters of `SetLimitKey`.
@@ -1108,7 +1288,7 @@ type SetLimitKeyRequest struct {
 
 func (x *SetLimitKeyRequest) Reset() {
 	*x = SetLimitKeyRequest{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[12]
+	mi := &file_corvo_v1_limit_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1120,7 +1300,7 @@ func (x *SetLimitKeyRequest) String() string {
 func (*SetLimitKeyRequest) ProtoMessage() {}
 
 func (x *SetLimitKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[12]
+	mi := &file_corvo_v1_limit_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1133,7 +1313,7 @@ func (x *SetLimitKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimitKeyRequest.ProtoReflect.Descriptor instead.
 func (*SetLimitKeyRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SetLimitKeyRequest) GetName() string {
@@ -1210,7 +1390,7 @@ type SetLimitKeyResponse struct {
 
 func (x *SetLimitKeyResponse) Reset() {
 	*x = SetLimitKeyResponse{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[13]
+	mi := &file_corvo_v1_limit_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1222,7 +1402,7 @@ func (x *SetLimitKeyResponse) String() string {
 func (*SetLimitKeyResponse) ProtoMessage() {}
 
 func (x *SetLimitKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[13]
+	mi := &file_corvo_v1_limit_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1235,7 +1415,7 @@ func (x *SetLimitKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimitKeyResponse.ProtoReflect.Descriptor instead.
 func (*SetLimitKeyResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SetLimitKeyResponse) GetKey() *LimitKey {
@@ -1267,7 +1447,7 @@ type PauseLimitKeyRequest struct {
 
 func (x *PauseLimitKeyRequest) Reset() {
 	*x = PauseLimitKeyRequest{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[14]
+	mi := &file_corvo_v1_limit_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1279,7 +1459,7 @@ func (x *PauseLimitKeyRequest) String() string {
 func (*PauseLimitKeyRequest) ProtoMessage() {}
 
 func (x *PauseLimitKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[14]
+	mi := &file_corvo_v1_limit_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1292,7 +1472,7 @@ func (x *PauseLimitKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseLimitKeyRequest.ProtoReflect.Descriptor instead.
 func (*PauseLimitKeyRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PauseLimitKeyRequest) GetName() string {
@@ -1341,7 +1521,7 @@ type PauseLimitKeyResponse struct {
 
 func (x *PauseLimitKeyResponse) Reset() {
 	*x = PauseLimitKeyResponse{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[15]
+	mi := &file_corvo_v1_limit_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1353,7 +1533,7 @@ func (x *PauseLimitKeyResponse) String() string {
 func (*PauseLimitKeyResponse) ProtoMessage() {}
 
 func (x *PauseLimitKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[15]
+	mi := &file_corvo_v1_limit_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1366,7 +1546,7 @@ func (x *PauseLimitKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseLimitKeyResponse.ProtoReflect.Descriptor instead.
 func (*PauseLimitKeyResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PauseLimitKeyResponse) GetKey() *LimitKey {
@@ -1398,7 +1578,7 @@ type ResumeLimitKeyRequest struct {
 
 func (x *ResumeLimitKeyRequest) Reset() {
 	*x = ResumeLimitKeyRequest{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[16]
+	mi := &file_corvo_v1_limit_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1410,7 +1590,7 @@ func (x *ResumeLimitKeyRequest) String() string {
 func (*ResumeLimitKeyRequest) ProtoMessage() {}
 
 func (x *ResumeLimitKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[16]
+	mi := &file_corvo_v1_limit_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1423,7 +1603,7 @@ func (x *ResumeLimitKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeLimitKeyRequest.ProtoReflect.Descriptor instead.
 func (*ResumeLimitKeyRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ResumeLimitKeyRequest) GetName() string {
@@ -1472,7 +1652,7 @@ type ResumeLimitKeyResponse struct {
 
 func (x *ResumeLimitKeyResponse) Reset() {
 	*x = ResumeLimitKeyResponse{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[17]
+	mi := &file_corvo_v1_limit_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1484,7 +1664,7 @@ func (x *ResumeLimitKeyResponse) String() string {
 func (*ResumeLimitKeyResponse) ProtoMessage() {}
 
 func (x *ResumeLimitKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[17]
+	mi := &file_corvo_v1_limit_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1497,10 +1677,252 @@ func (x *ResumeLimitKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeLimitKeyResponse.ProtoReflect.Descriptor instead.
 func (*ResumeLimitKeyResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ResumeLimitKeyResponse) GetKey() *LimitKey {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+// The parameters of `ProbeLimitKey`.
+type ProbeLimitKeyRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the limit.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The key to probe. The empty key stands for the jobs that use the limit without a key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+	// get the original response and the request is not executed again.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProbeLimitKeyRequest) Reset() {
+	*x = ProbeLimitKeyRequest{}
+	mi := &file_corvo_v1_limit_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProbeLimitKeyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProbeLimitKeyRequest) ProtoMessage() {}
+
+func (x *ProbeLimitKeyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_limit_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProbeLimitKeyRequest.ProtoReflect.Descriptor instead.
+func (*ProbeLimitKeyRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *ProbeLimitKeyRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ProbeLimitKeyRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ProbeLimitKeyRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *ProbeLimitKeyRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// The result of `ProbeLimitKey`.
+type ProbeLimitKeyResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The key's settings, state and usage after the change.
+	Key           *LimitKey `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProbeLimitKeyResponse) Reset() {
+	*x = ProbeLimitKeyResponse{}
+	mi := &file_corvo_v1_limit_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProbeLimitKeyResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProbeLimitKeyResponse) ProtoMessage() {}
+
+func (x *ProbeLimitKeyResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_limit_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProbeLimitKeyResponse.ProtoReflect.Descriptor instead.
+func (*ProbeLimitKeyResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ProbeLimitKeyResponse) GetKey() *LimitKey {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+// The parameters of `ResetLimitKey`.
+type ResetLimitKeyRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the limit.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The key to reset. The empty key stands for the jobs that use the limit without a key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+	// get the original response and the request is not executed again.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResetLimitKeyRequest) Reset() {
+	*x = ResetLimitKeyRequest{}
+	mi := &file_corvo_v1_limit_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResetLimitKeyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResetLimitKeyRequest) ProtoMessage() {}
+
+func (x *ResetLimitKeyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_limit_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResetLimitKeyRequest.ProtoReflect.Descriptor instead.
+func (*ResetLimitKeyRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ResetLimitKeyRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ResetLimitKeyRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ResetLimitKeyRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *ResetLimitKeyRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// The result of `ResetLimitKey`.
+type ResetLimitKeyResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The key's settings, state and usage after the change.
+	Key           *LimitKey `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResetLimitKeyResponse) Reset() {
+	*x = ResetLimitKeyResponse{}
+	mi := &file_corvo_v1_limit_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResetLimitKeyResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResetLimitKeyResponse) ProtoMessage() {}
+
+func (x *ResetLimitKeyResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_limit_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResetLimitKeyResponse.ProtoReflect.Descriptor instead.
+func (*ResetLimitKeyResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *ResetLimitKeyResponse) GetKey() *LimitKey {
 	if x != nil {
 		return x.Key
 	}
@@ -1526,7 +1948,7 @@ type ListLimitKeysRequest struct {
 
 func (x *ListLimitKeysRequest) Reset() {
 	*x = ListLimitKeysRequest{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[18]
+	mi := &file_corvo_v1_limit_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1538,7 +1960,7 @@ func (x *ListLimitKeysRequest) String() string {
 func (*ListLimitKeysRequest) ProtoMessage() {}
 
 func (x *ListLimitKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[18]
+	mi := &file_corvo_v1_limit_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1551,7 +1973,7 @@ func (x *ListLimitKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLimitKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListLimitKeysRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListLimitKeysRequest) GetName() string {
@@ -1598,7 +2020,7 @@ type ListLimitKeysResponse struct {
 
 func (x *ListLimitKeysResponse) Reset() {
 	*x = ListLimitKeysResponse{}
-	mi := &file_corvo_v1_limit_proto_msgTypes[19]
+	mi := &file_corvo_v1_limit_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1610,7 +2032,7 @@ func (x *ListLimitKeysResponse) String() string {
 func (*ListLimitKeysResponse) ProtoMessage() {}
 
 func (x *ListLimitKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_limit_proto_msgTypes[19]
+	mi := &file_corvo_v1_limit_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1623,7 +2045,7 @@ func (x *ListLimitKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLimitKeysResponse.ProtoReflect.Descriptor instead.
 func (*ListLimitKeysResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListLimitKeysResponse) GetKeys() []*LimitKey {
@@ -1651,7 +2073,7 @@ var File_corvo_v1_limit_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/limit.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xeb\x03\n" +
+	"\x14corvo/v1/limit.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8a\x05\n" +
 	"\x05Limit\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x1e\n" +
 	"\x06queues\x18\x02 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06queues\x12 \n" +
@@ -1670,8 +2092,12 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\x06starts\x18\f \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06starts\x12 \n" +
 	"\fburst_is_set\x18\r \x01(\bR\n" +
 	"burstIsSet\x12\x1a\n" +
-	"\bpatterns\x18\x0e \x03(\tR\bpatterns\x12\x19\n" +
-	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\x89\x04\n" +
+	"\bpatterns\x18\x0e \x03(\tR\bpatterns\x12\x18\n" +
+	"\abreaker\x18\x0f \x01(\bR\abreaker\x12)\n" +
+	"\x10breaker_failures\x18\x10 \x01(\rR\x0fbreakerFailures\x125\n" +
+	"\x12breaker_give_up_ms\x18\x11 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\x0fbreakerGiveUpMs\x12!\n" +
+	"\ftripped_keys\x18\x12 \x01(\x03R\vtrippedKeys\x12\x19\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\xbc\x04\n" +
 	"\bLimitKey\x12\x18\n" +
 	"\x03key\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03key\x125\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x17.corvo.v1.LimitKeyStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12 \n" +
@@ -1688,9 +2114,19 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\bopens_at\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\aopensAt\x12/\n" +
 	"\aholders\x18\v \x03(\v2\x15.corvo.v1.LimitHolderR\aholders\x12)\n" +
-	"\x03own\x18\f \x01(\v2\x17.corvo.v1.LimitOverrideR\x03own\x12\x19\n" +
+	"\x03own\x18\f \x01(\v2\x17.corvo.v1.LimitOverrideR\x03own\x121\n" +
+	"\abreaker\x18\r \x01(\v2\x17.corvo.v1.BreakerStatusR\abreaker\x12\x19\n" +
 	"\aversion\x18\x93\x02 \x01(\tR\aversion\x12\"\n" +
-	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\"\xa5\x01\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\"\xb7\x02\n" +
+	"\rBreakerStatus\x12\x1a\n" +
+	"\bfailures\x18\x01 \x01(\rR\bfailures\x129\n" +
+	"\n" +
+	"tripped_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\ttrippedAt\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\x12>\n" +
+	"\rnext_probe_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\vnextProbeAt\x12\x16\n" +
+	"\x06probes\x18\x05 \x01(\rR\x06probes\x12:\n" +
+	"\vgives_up_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tgivesUpAt\x12%\n" +
+	"\x0erecovery_units\x18\a \x01(\x03R\rrecoveryUnits\"\xa5\x01\n" +
 	"\rLimitOverride\x12%\n" +
 	"\vconcurrency\x18\x01 \x01(\rH\x00R\vconcurrency\x88\x01\x01\x12\x17\n" +
 	"\x04rate\x18\x02 \x01(\rH\x01R\x04rate\x88\x01\x01\x12%\n" +
@@ -1702,7 +2138,7 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12\x1b\n" +
 	"\tworker_id\x18\x03 \x01(\tR\bworkerId\x12\x1a\n" +
-	"\x04cost\x18\x04 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x04cost\"\xcd\x04\n" +
+	"\x04cost\x18\x04 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x04cost\"\xf9\x05\n" +
 	"\x0fPutLimitRequest\x129\n" +
 	"\x04name\x18\x01 \x01(\tB%\x8a\xb5\x18!X\x01`@\x92\x01\x1a[A-Za-z0-9][A-Za-z0-9._-]*R\x04name\x12&\n" +
 	"\x06queues\x18\x02 \x03(\tB\x0e\x8a\xb5\x18\n" +
@@ -1714,7 +2150,11 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x9f\x01\n" +
-	"\bpatterns\x18\a \x03(\tB\x82\x01\x8a\xb5\x18~h\x19\xa2\x01yX\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\bpatterns\x125\n" +
+	"\bpatterns\x18\a \x03(\tB\x82\x01\x8a\xb5\x18~h\x19\xa2\x01yX\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\bpatterns\x12!\n" +
+	"\abreaker\x18\b \x01(\bB\a\x8a\xb5\x18\x03\xf8\x02\x02R\abreaker\x12;\n" +
+	"\x10breaker_failures\x18\t \x01(\rB\x10\x8a\xb5\x18\fy\x00\x00\x00\x00\x80\x84.A\xf8\x02\x02R\x0fbreakerFailures\x12J\n" +
+	"\x12breaker_give_up_ms\x18\n" +
+	" \x01(\x03B\x1d\x8a\xb5\x18\x192\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dB\xf8\x02\x02R\x0fbreakerGiveUpMs\x125\n" +
 	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion\"9\n" +
 	"\x10PutLimitResponse\x12%\n" +
 	"\x05limit\x18\x01 \x01(\v2\x0f.corvo.v1.LimitR\x05limit\"j\n" +
@@ -1768,6 +2208,22 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12'\n" +
 	"\bpause_id\x18\xb1\x02 \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xf8\x02\x02R\apauseId\">\n" +
 	"\x16ResumeLimitKeyResponse\x12$\n" +
+	"\x03key\x18\x01 \x01(\v2\x12.corvo.v1.LimitKeyR\x03key\"\xbc\x01\n" +
+	"\x14ProbeLimitKeyRequest\x12;\n" +
+	"\x04name\x18\x01 \x01(\tB'\x8a\xb5\x18#@\x04X\x01`@\x92\x01\x1a[A-Za-z0-9][A-Za-z0-9._-]*R\x04name\x12\x19\n" +
+	"\x03key\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x03key\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"=\n" +
+	"\x15ProbeLimitKeyResponse\x12$\n" +
+	"\x03key\x18\x01 \x01(\v2\x12.corvo.v1.LimitKeyR\x03key\"\xbc\x01\n" +
+	"\x14ResetLimitKeyRequest\x12;\n" +
+	"\x04name\x18\x01 \x01(\tB'\x8a\xb5\x18#@\x04X\x01`@\x92\x01\x1a[A-Za-z0-9][A-Za-z0-9._-]*R\x04name\x12\x19\n" +
+	"\x03key\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x03key\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"=\n" +
+	"\x15ResetLimitKeyResponse\x12$\n" +
 	"\x03key\x18\x01 \x01(\v2\x12.corvo.v1.LimitKeyR\x03key\"\xc5\x01\n" +
 	"\x14ListLimitKeysRequest\x129\n" +
 	"\x04name\x18\x01 \x01(\tB%\x8a\xb5\x18!X\x01`@\x92\x01\x1a[A-Za-z0-9][A-Za-z0-9._-]*R\x04name\x12\x1e\n" +
@@ -1778,14 +2234,14 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\x15ListLimitKeysResponse\x12.\n" +
 	"\x04keys\x18\x01 \x03(\v2\x12.corvo.v1.LimitKeyB\x06\x8a\xb5\x18\x02\x18\x01R\x04keys\x12\x18\n" +
 	"\asampled\x18\x02 \x01(\bR\asampled\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\xa2\x01\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\xbf\x01\n" +
 	"\rLimitKeyState\x12\x1f\n" +
 	"\x1bLIMIT_KEY_STATE_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14LIMIT_KEY_STATE_OPEN\x10\x01\x12\x18\n" +
 	"\x14LIMIT_KEY_STATE_FULL\x10\x02\x12 \n" +
 	"\x1cLIMIT_KEY_STATE_RATE_LIMITED\x10\x03\x12\x1a\n" +
-	"\x16LIMIT_KEY_STATE_PAUSED\x10\x042\xa7\n" +
-	"\n" +
+	"\x16LIMIT_KEY_STATE_PAUSED\x10\x04\x12\x1b\n" +
+	"\x17LIMIT_KEY_STATE_TRIPPED\x10\x052\x8f\r\n" +
 	"\fLimitService\x12\x9e\x01\n" +
 	"\bPutLimit\x12\x19.corvo.v1.PutLimitRequest\x1a\x1a.corvo.v1.PutLimitResponse\"[\x92\xb5\x18\r2\vLIMIT_ERROR\xa2\xb5\x18\x19\n" +
 	"\x06limits\x12\tconfigure\x18\x06 \x02@\x01\xaa\xb5\x18\x02\bd\x82\xd3\xe4\x93\x02!:\x01*b\x05limit\x1a\x15/api/v1/limits/{name}\x12\x93\x01\n" +
@@ -1801,7 +2257,11 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\rPauseLimitKey\x12\x1e.corvo.v1.PauseLimitKeyRequest\x1a\x1f.corvo.v1.PauseLimitKeyResponse\"[\x92\xb5\x18\x0f2\vLIMIT_ERROR@\x01\xa2\xb5\x18\x13\n" +
 	"\x06limits\x12\x05pause\x18\x06 \x02\xaa\xb5\x18\x02\bg\x82\xd3\xe4\x93\x02%:\x01*b\x03key\"\x1b/api/v1/limits/{name}/pause\x12\xb2\x01\n" +
 	"\x0eResumeLimitKey\x12\x1f.corvo.v1.ResumeLimitKeyRequest\x1a .corvo.v1.ResumeLimitKeyResponse\"]\x92\xb5\x18\x0f2\vLIMIT_ERROR@\x01\xa2\xb5\x18\x14\n" +
-	"\x06limits\x12\x06resume\x18\x06 \x02\xaa\xb5\x18\x02\bh\x82\xd3\xe4\x93\x02&:\x01*b\x03key\"\x1c/api/v1/limits/{name}/resume\x12\xa0\x01\n" +
+	"\x06limits\x12\x06resume\x18\x06 \x02\xaa\xb5\x18\x02\bh\x82\xd3\xe4\x93\x02&:\x01*b\x03key\"\x1c/api/v1/limits/{name}/resume\x12\xb1\x01\n" +
+	"\rProbeLimitKey\x12\x1e.corvo.v1.ProbeLimitKeyRequest\x1a\x1f.corvo.v1.ProbeLimitKeyResponse\"_\x92\xb5\x18\x0f2\vLIMIT_ERROR@\x01\xa2\xb5\x18\x14\n" +
+	"\x06limits\x12\x06resume\x18\x06 \x02\xaa\xb5\x18\x05\b\x8c\x01(\x02\x82\xd3\xe4\x93\x02%:\x01*b\x03key\"\x1b/api/v1/limits/{name}/probe\x12\xb1\x01\n" +
+	"\rResetLimitKey\x12\x1e.corvo.v1.ResetLimitKeyRequest\x1a\x1f.corvo.v1.ResetLimitKeyResponse\"_\x92\xb5\x18\x0f2\vLIMIT_ERROR@\x01\xa2\xb5\x18\x14\n" +
+	"\x06limits\x12\x06resume\x18\x06 \x02\xaa\xb5\x18\x05\b\x8d\x01(\x02\x82\xd3\xe4\x93\x02%:\x01*b\x03key\"\x1b/api/v1/limits/{name}/reset\x12\xa0\x01\n" +
 	"\rListLimitKeys\x12\x1e.corvo.v1.ListLimitKeysRequest\x1a\x1f.corvo.v1.ListLimitKeysResponse\"N\x92\xb5\x18\r2\vLIMIT_ERROR\xa2\xb5\x18\x14\n" +
 	"\x06limits\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x1c\x12\x1a/api/v1/limits/{name}/keys\x90\x02\x01B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
@@ -1818,64 +2278,79 @@ func file_corvo_v1_limit_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_limit_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_v1_limit_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_corvo_v1_limit_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_corvo_v1_limit_proto_goTypes = []any{
 	(LimitKeyState)(0),             // 0: corvo.v1.LimitKeyState
 	(*Limit)(nil),                  // 1: corvo.v1.Limit
 	(*LimitKey)(nil),               // 2: corvo.v1.LimitKey
-	(*LimitOverride)(nil),          // 3: corvo.v1.LimitOverride
-	(*LimitHolder)(nil),            // 4: corvo.v1.LimitHolder
-	(*PutLimitRequest)(nil),        // 5: corvo.v1.PutLimitRequest
-	(*PutLimitResponse)(nil),       // 6: corvo.v1.PutLimitResponse
-	(*GetLimitRequest)(nil),        // 7: corvo.v1.GetLimitRequest
-	(*GetLimitResponse)(nil),       // 8: corvo.v1.GetLimitResponse
-	(*ListLimitsRequest)(nil),      // 9: corvo.v1.ListLimitsRequest
-	(*ListLimitsResponse)(nil),     // 10: corvo.v1.ListLimitsResponse
-	(*DeleteLimitRequest)(nil),     // 11: corvo.v1.DeleteLimitRequest
-	(*DeleteLimitResponse)(nil),    // 12: corvo.v1.DeleteLimitResponse
-	(*SetLimitKeyRequest)(nil),     // 13: corvo.v1.SetLimitKeyRequest
-	(*SetLimitKeyResponse)(nil),    // 14: corvo.v1.SetLimitKeyResponse
-	(*PauseLimitKeyRequest)(nil),   // 15: corvo.v1.PauseLimitKeyRequest
-	(*PauseLimitKeyResponse)(nil),  // 16: corvo.v1.PauseLimitKeyResponse
-	(*ResumeLimitKeyRequest)(nil),  // 17: corvo.v1.ResumeLimitKeyRequest
-	(*ResumeLimitKeyResponse)(nil), // 18: corvo.v1.ResumeLimitKeyResponse
-	(*ListLimitKeysRequest)(nil),   // 19: corvo.v1.ListLimitKeysRequest
-	(*ListLimitKeysResponse)(nil),  // 20: corvo.v1.ListLimitKeysResponse
-	(*timestamppb.Timestamp)(nil),  // 21: google.protobuf.Timestamp
+	(*BreakerStatus)(nil),          // 3: corvo.v1.BreakerStatus
+	(*LimitOverride)(nil),          // 4: corvo.v1.LimitOverride
+	(*LimitHolder)(nil),            // 5: corvo.v1.LimitHolder
+	(*PutLimitRequest)(nil),        // 6: corvo.v1.PutLimitRequest
+	(*PutLimitResponse)(nil),       // 7: corvo.v1.PutLimitResponse
+	(*GetLimitRequest)(nil),        // 8: corvo.v1.GetLimitRequest
+	(*GetLimitResponse)(nil),       // 9: corvo.v1.GetLimitResponse
+	(*ListLimitsRequest)(nil),      // 10: corvo.v1.ListLimitsRequest
+	(*ListLimitsResponse)(nil),     // 11: corvo.v1.ListLimitsResponse
+	(*DeleteLimitRequest)(nil),     // 12: corvo.v1.DeleteLimitRequest
+	(*DeleteLimitResponse)(nil),    // 13: corvo.v1.DeleteLimitResponse
+	(*SetLimitKeyRequest)(nil),     // 14: corvo.v1.SetLimitKeyRequest
+	(*SetLimitKeyResponse)(nil),    // 15: corvo.v1.SetLimitKeyResponse
+	(*PauseLimitKeyRequest)(nil),   // 16: corvo.v1.PauseLimitKeyRequest
+	(*PauseLimitKeyResponse)(nil),  // 17: corvo.v1.PauseLimitKeyResponse
+	(*ResumeLimitKeyRequest)(nil),  // 18: corvo.v1.ResumeLimitKeyRequest
+	(*ResumeLimitKeyResponse)(nil), // 19: corvo.v1.ResumeLimitKeyResponse
+	(*ProbeLimitKeyRequest)(nil),   // 20: corvo.v1.ProbeLimitKeyRequest
+	(*ProbeLimitKeyResponse)(nil),  // 21: corvo.v1.ProbeLimitKeyResponse
+	(*ResetLimitKeyRequest)(nil),   // 22: corvo.v1.ResetLimitKeyRequest
+	(*ResetLimitKeyResponse)(nil),  // 23: corvo.v1.ResetLimitKeyResponse
+	(*ListLimitKeysRequest)(nil),   // 24: corvo.v1.ListLimitKeysRequest
+	(*ListLimitKeysResponse)(nil),  // 25: corvo.v1.ListLimitKeysResponse
+	(*timestamppb.Timestamp)(nil),  // 26: google.protobuf.Timestamp
 }
 var file_corvo_v1_limit_proto_depIdxs = []int32{
 	0,  // 0: corvo.v1.LimitKey.state:type_name -> corvo.v1.LimitKeyState
-	21, // 1: corvo.v1.LimitKey.opens_at:type_name -> google.protobuf.Timestamp
-	4,  // 2: corvo.v1.LimitKey.holders:type_name -> corvo.v1.LimitHolder
-	3,  // 3: corvo.v1.LimitKey.own:type_name -> corvo.v1.LimitOverride
-	1,  // 4: corvo.v1.PutLimitResponse.limit:type_name -> corvo.v1.Limit
-	1,  // 5: corvo.v1.GetLimitResponse.limit:type_name -> corvo.v1.Limit
-	1,  // 6: corvo.v1.ListLimitsResponse.limits:type_name -> corvo.v1.Limit
-	2,  // 7: corvo.v1.SetLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
-	2,  // 8: corvo.v1.PauseLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
-	2,  // 9: corvo.v1.ResumeLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
-	2,  // 10: corvo.v1.ListLimitKeysResponse.keys:type_name -> corvo.v1.LimitKey
-	5,  // 11: corvo.v1.LimitService.PutLimit:input_type -> corvo.v1.PutLimitRequest
-	7,  // 12: corvo.v1.LimitService.GetLimit:input_type -> corvo.v1.GetLimitRequest
-	9,  // 13: corvo.v1.LimitService.ListLimits:input_type -> corvo.v1.ListLimitsRequest
-	11, // 14: corvo.v1.LimitService.DeleteLimit:input_type -> corvo.v1.DeleteLimitRequest
-	13, // 15: corvo.v1.LimitService.SetLimitKey:input_type -> corvo.v1.SetLimitKeyRequest
-	15, // 16: corvo.v1.LimitService.PauseLimitKey:input_type -> corvo.v1.PauseLimitKeyRequest
-	17, // 17: corvo.v1.LimitService.ResumeLimitKey:input_type -> corvo.v1.ResumeLimitKeyRequest
-	19, // 18: corvo.v1.LimitService.ListLimitKeys:input_type -> corvo.v1.ListLimitKeysRequest
-	6,  // 19: corvo.v1.LimitService.PutLimit:output_type -> corvo.v1.PutLimitResponse
-	8,  // 20: corvo.v1.LimitService.GetLimit:output_type -> corvo.v1.GetLimitResponse
-	10, // 21: corvo.v1.LimitService.ListLimits:output_type -> corvo.v1.ListLimitsResponse
-	12, // 22: corvo.v1.LimitService.DeleteLimit:output_type -> corvo.v1.DeleteLimitResponse
-	14, // 23: corvo.v1.LimitService.SetLimitKey:output_type -> corvo.v1.SetLimitKeyResponse
-	16, // 24: corvo.v1.LimitService.PauseLimitKey:output_type -> corvo.v1.PauseLimitKeyResponse
-	18, // 25: corvo.v1.LimitService.ResumeLimitKey:output_type -> corvo.v1.ResumeLimitKeyResponse
-	20, // 26: corvo.v1.LimitService.ListLimitKeys:output_type -> corvo.v1.ListLimitKeysResponse
-	19, // [19:27] is the sub-list for method output_type
-	11, // [11:19] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	26, // 1: corvo.v1.LimitKey.opens_at:type_name -> google.protobuf.Timestamp
+	5,  // 2: corvo.v1.LimitKey.holders:type_name -> corvo.v1.LimitHolder
+	4,  // 3: corvo.v1.LimitKey.own:type_name -> corvo.v1.LimitOverride
+	3,  // 4: corvo.v1.LimitKey.breaker:type_name -> corvo.v1.BreakerStatus
+	26, // 5: corvo.v1.BreakerStatus.tripped_at:type_name -> google.protobuf.Timestamp
+	26, // 6: corvo.v1.BreakerStatus.next_probe_at:type_name -> google.protobuf.Timestamp
+	26, // 7: corvo.v1.BreakerStatus.gives_up_at:type_name -> google.protobuf.Timestamp
+	1,  // 8: corvo.v1.PutLimitResponse.limit:type_name -> corvo.v1.Limit
+	1,  // 9: corvo.v1.GetLimitResponse.limit:type_name -> corvo.v1.Limit
+	1,  // 10: corvo.v1.ListLimitsResponse.limits:type_name -> corvo.v1.Limit
+	2,  // 11: corvo.v1.SetLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
+	2,  // 12: corvo.v1.PauseLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
+	2,  // 13: corvo.v1.ResumeLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
+	2,  // 14: corvo.v1.ProbeLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
+	2,  // 15: corvo.v1.ResetLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
+	2,  // 16: corvo.v1.ListLimitKeysResponse.keys:type_name -> corvo.v1.LimitKey
+	6,  // 17: corvo.v1.LimitService.PutLimit:input_type -> corvo.v1.PutLimitRequest
+	8,  // 18: corvo.v1.LimitService.GetLimit:input_type -> corvo.v1.GetLimitRequest
+	10, // 19: corvo.v1.LimitService.ListLimits:input_type -> corvo.v1.ListLimitsRequest
+	12, // 20: corvo.v1.LimitService.DeleteLimit:input_type -> corvo.v1.DeleteLimitRequest
+	14, // 21: corvo.v1.LimitService.SetLimitKey:input_type -> corvo.v1.SetLimitKeyRequest
+	16, // 22: corvo.v1.LimitService.PauseLimitKey:input_type -> corvo.v1.PauseLimitKeyRequest
+	18, // 23: corvo.v1.LimitService.ResumeLimitKey:input_type -> corvo.v1.ResumeLimitKeyRequest
+	20, // 24: corvo.v1.LimitService.ProbeLimitKey:input_type -> corvo.v1.ProbeLimitKeyRequest
+	22, // 25: corvo.v1.LimitService.ResetLimitKey:input_type -> corvo.v1.ResetLimitKeyRequest
+	24, // 26: corvo.v1.LimitService.ListLimitKeys:input_type -> corvo.v1.ListLimitKeysRequest
+	7,  // 27: corvo.v1.LimitService.PutLimit:output_type -> corvo.v1.PutLimitResponse
+	9,  // 28: corvo.v1.LimitService.GetLimit:output_type -> corvo.v1.GetLimitResponse
+	11, // 29: corvo.v1.LimitService.ListLimits:output_type -> corvo.v1.ListLimitsResponse
+	13, // 30: corvo.v1.LimitService.DeleteLimit:output_type -> corvo.v1.DeleteLimitResponse
+	15, // 31: corvo.v1.LimitService.SetLimitKey:output_type -> corvo.v1.SetLimitKeyResponse
+	17, // 32: corvo.v1.LimitService.PauseLimitKey:output_type -> corvo.v1.PauseLimitKeyResponse
+	19, // 33: corvo.v1.LimitService.ResumeLimitKey:output_type -> corvo.v1.ResumeLimitKeyResponse
+	21, // 34: corvo.v1.LimitService.ProbeLimitKey:output_type -> corvo.v1.ProbeLimitKeyResponse
+	23, // 35: corvo.v1.LimitService.ResetLimitKey:output_type -> corvo.v1.ResetLimitKeyResponse
+	25, // 36: corvo.v1.LimitService.ListLimitKeys:output_type -> corvo.v1.ListLimitKeysResponse
+	27, // [27:37] is the sub-list for method output_type
+	17, // [17:27] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_limit_proto_init() }
@@ -1883,16 +2358,16 @@ func file_corvo_v1_limit_proto_init() {
 	if File_corvo_v1_limit_proto != nil {
 		return
 	}
-	file_corvo_v1_limit_proto_msgTypes[2].OneofWrappers = []any{}
-	file_corvo_v1_limit_proto_msgTypes[12].OneofWrappers = []any{}
-	file_corvo_v1_limit_proto_msgTypes[18].OneofWrappers = []any{}
+	file_corvo_v1_limit_proto_msgTypes[3].OneofWrappers = []any{}
+	file_corvo_v1_limit_proto_msgTypes[13].OneofWrappers = []any{}
+	file_corvo_v1_limit_proto_msgTypes[23].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_limit_proto_rawDesc), len(file_corvo_v1_limit_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   20,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

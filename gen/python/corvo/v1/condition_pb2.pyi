@@ -74,6 +74,7 @@ class ConditionKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     CONDITION_KIND_HELD_TOO_LONG: _ClassVar[ConditionKind]
     CONDITION_KIND_WEBHOOK_DROPPING: _ClassVar[ConditionKind]
     CONDITION_KIND_ERASURE_DELAYED: _ClassVar[ConditionKind]
+    CONDITION_KIND_BREAKER_TRIPPED: _ClassVar[ConditionKind]
 CONDITION_SEVERITY_UNSPECIFIED: ConditionSeverity
 CONDITION_SEVERITY_NOTICE: ConditionSeverity
 CONDITION_SEVERITY_WARNING: ConditionSeverity
@@ -133,6 +134,7 @@ CONDITION_KIND_WEBHOOK_FAILING: ConditionKind
 CONDITION_KIND_HELD_TOO_LONG: ConditionKind
 CONDITION_KIND_WEBHOOK_DROPPING: ConditionKind
 CONDITION_KIND_ERASURE_DELAYED: ConditionKind
+CONDITION_KIND_BREAKER_TRIPPED: ConditionKind
 
 class Condition(_message.Message):
     __slots__ = ("kind", "severity", "area", "subject", "since", "message", "remedy", "runbook", "jobs", "error_group", "example")

@@ -64,6 +64,8 @@ class RemedyAction(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     REMEDY_ACTION_RESUME_LIMIT: _ClassVar[RemedyAction]
     REMEDY_ACTION_SET_LIMIT_CONCURRENCY: _ClassVar[RemedyAction]
     REMEDY_ACTION_SET_LIMIT_RATE: _ClassVar[RemedyAction]
+    REMEDY_ACTION_PROBE_LIMIT: _ClassVar[RemedyAction]
+    REMEDY_ACTION_RESET_LIMIT: _ClassVar[RemedyAction]
 EXPLAIN_REASON_CODE_UNSPECIFIED: ExplainReasonCode
 EXPLAIN_REASON_CODE_READY: ExplainReasonCode
 EXPLAIN_REASON_CODE_IN_LINE: ExplainReasonCode
@@ -111,6 +113,8 @@ REMEDY_ACTION_SET_QUEUE_CONCURRENCY: RemedyAction
 REMEDY_ACTION_RESUME_LIMIT: RemedyAction
 REMEDY_ACTION_SET_LIMIT_CONCURRENCY: RemedyAction
 REMEDY_ACTION_SET_LIMIT_RATE: RemedyAction
+REMEDY_ACTION_PROBE_LIMIT: RemedyAction
+REMEDY_ACTION_RESET_LIMIT: RemedyAction
 
 class ExplainReason(_message.Message):
     __slots__ = ("code", "message", "until", "job_ids", "workers", "name", "limit", "current", "actor", "at", "detail", "remedy", "key")

@@ -22,7 +22,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 from pyqwest import Client, SyncClient
 
-from .limit_pb2 import DESCRIPTOR, DeleteLimitRequest, DeleteLimitResponse, GetLimitRequest, GetLimitResponse, ListLimitKeysRequest, ListLimitKeysResponse, ListLimitsRequest, ListLimitsResponse, PauseLimitKeyRequest, PauseLimitKeyResponse, PutLimitRequest, PutLimitResponse, ResumeLimitKeyRequest, ResumeLimitKeyResponse, SetLimitKeyRequest, SetLimitKeyResponse
+from .limit_pb2 import DESCRIPTOR, DeleteLimitRequest, DeleteLimitResponse, GetLimitRequest, GetLimitResponse, ListLimitKeysRequest, ListLimitKeysResponse, ListLimitsRequest, ListLimitsResponse, PauseLimitKeyRequest, PauseLimitKeyResponse, ProbeLimitKeyRequest, ProbeLimitKeyResponse, PutLimitRequest, PutLimitResponse, ResetLimitKeyRequest, ResetLimitKeyResponse, ResumeLimitKeyRequest, ResumeLimitKeyResponse, SetLimitKeyRequest, SetLimitKeyResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -92,11 +92,25 @@ class LimitService(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    async def probe_limit_key(self, request: ProbeLimitKeyRequest, ctx: RequestContext[ProbeLimitKeyRequest, ProbeLimitKeyResponse], /) -> ProbeLimitKeyResponse:
+        """
+        Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job succeeds,
+        the key recovers gradually. The request has no effect on a key that is not tripped.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def reset_limit_key(self, request: ResetLimitKeyRequest, ctx: RequestContext[ResetLimitKeyRequest, ResetLimitKeyResponse], /) -> ResetLimitKeyResponse:
+        """
+        Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full capacity at
+        once. The key keeps its own capacity and its pause.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     async def list_limit_keys(self, request: ListLimitKeysRequest, ctx: RequestContext[ListLimitKeysRequest, ListLimitKeysResponse], /) -> ListLimitKeysResponse:
         """
         Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-        has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
-        rate limit.
+        has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage or failures that still count
+        for its rate limit or circuit breaker.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -213,6 +227,28 @@ class LimitServiceASGIApplication(ConnectASGIApplication[LimitService]):
                 ),
                 function=service.resume_limit_key,
             ),
+            "/corvo.v1.LimitService/ProbeLimitKey": Endpoint.unary(
+                method=MethodInfo(
+                    name="ProbeLimitKey",
+                    service_name="corvo.v1.LimitService",
+                    input=ProbeLimitKeyRequest,
+                    output=ProbeLimitKeyResponse,
+                    idempotency_level=IdempotencyLevel.UNKNOWN,
+                    stream_type=StreamType.UNARY,
+                ),
+                function=service.probe_limit_key,
+            ),
+            "/corvo.v1.LimitService/ResetLimitKey": Endpoint.unary(
+                method=MethodInfo(
+                    name="ResetLimitKey",
+                    service_name="corvo.v1.LimitService",
+                    input=ResetLimitKeyRequest,
+                    output=ResetLimitKeyResponse,
+                    idempotency_level=IdempotencyLevel.UNKNOWN,
+                    stream_type=StreamType.UNARY,
+                ),
+                function=service.reset_limit_key,
+            ),
             "/corvo.v1.LimitService/ListLimitKeys": Endpoint.unary(
                 method=MethodInfo(
                     name="ListLimitKeys",
@@ -316,6 +352,22 @@ class LimitServiceClient(ConnectClient, service=LimitService):
                 service_name="corvo.v1.LimitService",
                 input=ResumeLimitKeyRequest,
                 output=ResumeLimitKeyResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            "probe_limit_key": MethodInfo(
+                name="ProbeLimitKey",
+                service_name="corvo.v1.LimitService",
+                input=ProbeLimitKeyRequest,
+                output=ProbeLimitKeyResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            "reset_limit_key": MethodInfo(
+                name="ResetLimitKey",
+                service_name="corvo.v1.LimitService",
+                input=ResetLimitKeyRequest,
+                output=ResetLimitKeyResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
@@ -423,6 +475,32 @@ class LimitServiceClient(ConnectClient, service=LimitService):
             """
             ...
 
+        async def probe_limit_key(
+            self,
+            request: ProbeLimitKeyRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ProbeLimitKeyResponse:
+            """
+            Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job succeeds,
+            the key recovers gradually. The request has no effect on a key that is not tripped.
+            """
+            ...
+
+        async def reset_limit_key(
+            self,
+            request: ResetLimitKeyRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ResetLimitKeyResponse:
+            """
+            Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full capacity at
+            once. The key keeps its own capacity and its pause.
+            """
+            ...
+
         async def list_limit_keys(
             self,
             request: ListLimitKeysRequest,
@@ -433,8 +511,8 @@ class LimitServiceClient(ConnectClient, service=LimitService):
         ) -> ListLimitKeysResponse:
             """
             Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-            has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
-            rate limit.
+            has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage or failures that still count
+            for its rate limit or circuit breaker.
             """
             ...
 
@@ -492,11 +570,25 @@ class LimitServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def probe_limit_key(self, request: ProbeLimitKeyRequest, ctx: RequestContext[ProbeLimitKeyRequest, ProbeLimitKeyResponse], /) -> ProbeLimitKeyResponse:
+        """
+        Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job succeeds,
+        the key recovers gradually. The request has no effect on a key that is not tripped.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def reset_limit_key(self, request: ResetLimitKeyRequest, ctx: RequestContext[ResetLimitKeyRequest, ResetLimitKeyResponse], /) -> ResetLimitKeyResponse:
+        """
+        Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full capacity at
+        once. The key keeps its own capacity and its pause.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def list_limit_keys(self, request: ListLimitKeysRequest, ctx: RequestContext[ListLimitKeysRequest, ListLimitKeysResponse], /) -> ListLimitKeysResponse:
         """
         Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-        has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
-        rate limit.
+        has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage or failures that still count
+        for its rate limit or circuit breaker.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -607,6 +699,28 @@ class LimitServiceWSGIApplication(ConnectWSGIApplication[LimitServiceSync]):
                 ),
                 function=service.resume_limit_key,
             ),
+            "/corvo.v1.LimitService/ProbeLimitKey": EndpointSync.unary(
+                method=MethodInfo(
+                    name="ProbeLimitKey",
+                    service_name="corvo.v1.LimitService",
+                    input=ProbeLimitKeyRequest,
+                    output=ProbeLimitKeyResponse,
+                    idempotency_level=IdempotencyLevel.UNKNOWN,
+                    stream_type=StreamType.UNARY,
+                ),
+                function=service.probe_limit_key,
+            ),
+            "/corvo.v1.LimitService/ResetLimitKey": EndpointSync.unary(
+                method=MethodInfo(
+                    name="ResetLimitKey",
+                    service_name="corvo.v1.LimitService",
+                    input=ResetLimitKeyRequest,
+                    output=ResetLimitKeyResponse,
+                    idempotency_level=IdempotencyLevel.UNKNOWN,
+                    stream_type=StreamType.UNARY,
+                ),
+                function=service.reset_limit_key,
+            ),
             "/corvo.v1.LimitService/ListLimitKeys": EndpointSync.unary(
                 method=MethodInfo(
                     name="ListLimitKeys",
@@ -710,6 +824,22 @@ class LimitServiceClientSync(ConnectClientSync, service=LimitServiceSync):
                 service_name="corvo.v1.LimitService",
                 input=ResumeLimitKeyRequest,
                 output=ResumeLimitKeyResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            "probe_limit_key": MethodInfo(
+                name="ProbeLimitKey",
+                service_name="corvo.v1.LimitService",
+                input=ProbeLimitKeyRequest,
+                output=ProbeLimitKeyResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            "reset_limit_key": MethodInfo(
+                name="ResetLimitKey",
+                service_name="corvo.v1.LimitService",
+                input=ResetLimitKeyRequest,
+                output=ResetLimitKeyResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
@@ -817,6 +947,32 @@ class LimitServiceClientSync(ConnectClientSync, service=LimitServiceSync):
             """
             ...
 
+        def probe_limit_key(
+            self,
+            request: ProbeLimitKeyRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ProbeLimitKeyResponse:
+            """
+            Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job succeeds,
+            the key recovers gradually. The request has no effect on a key that is not tripped.
+            """
+            ...
+
+        def reset_limit_key(
+            self,
+            request: ResetLimitKeyRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ResetLimitKeyResponse:
+            """
+            Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full capacity at
+            once. The key keeps its own capacity and its pause.
+            """
+            ...
+
         def list_limit_keys(
             self,
             request: ListLimitKeysRequest,
@@ -827,7 +983,7 @@ class LimitServiceClientSync(ConnectClientSync, service=LimitServiceSync):
         ) -> ListLimitKeysResponse:
             """
             Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-            has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
-            rate limit.
+            has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage or failures that still count
+            for its rate limit or circuit breaker.
             """
             ...

@@ -19,14 +19,16 @@ class LimitKeyState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     LIMIT_KEY_STATE_FULL: _ClassVar[LimitKeyState]
     LIMIT_KEY_STATE_RATE_LIMITED: _ClassVar[LimitKeyState]
     LIMIT_KEY_STATE_PAUSED: _ClassVar[LimitKeyState]
+    LIMIT_KEY_STATE_TRIPPED: _ClassVar[LimitKeyState]
 LIMIT_KEY_STATE_UNSPECIFIED: LimitKeyState
 LIMIT_KEY_STATE_OPEN: LimitKeyState
 LIMIT_KEY_STATE_FULL: LimitKeyState
 LIMIT_KEY_STATE_RATE_LIMITED: LimitKeyState
 LIMIT_KEY_STATE_PAUSED: LimitKeyState
+LIMIT_KEY_STATE_TRIPPED: LimitKeyState
 
 class Limit(_message.Message):
-    __slots__ = ("name", "queues", "concurrency", "rate", "period_ms", "burst", "units_used", "pending", "open_keys", "full_keys", "paused_keys", "starts", "burst_is_set", "patterns", "version")
+    __slots__ = ("name", "queues", "concurrency", "rate", "period_ms", "burst", "units_used", "pending", "open_keys", "full_keys", "paused_keys", "starts", "burst_is_set", "patterns", "breaker", "breaker_failures", "breaker_give_up_ms", "tripped_keys", "version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -41,6 +43,10 @@ class Limit(_message.Message):
     STARTS_FIELD_NUMBER: _ClassVar[int]
     BURST_IS_SET_FIELD_NUMBER: _ClassVar[int]
     PATTERNS_FIELD_NUMBER: _ClassVar[int]
+    BREAKER_FIELD_NUMBER: _ClassVar[int]
+    BREAKER_FAILURES_FIELD_NUMBER: _ClassVar[int]
+    BREAKER_GIVE_UP_MS_FIELD_NUMBER: _ClassVar[int]
+    TRIPPED_KEYS_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     queues: _containers.RepeatedScalarFieldContainer[str]
@@ -56,11 +62,15 @@ class Limit(_message.Message):
     starts: int
     burst_is_set: bool
     patterns: _containers.RepeatedScalarFieldContainer[str]
+    breaker: bool
+    breaker_failures: int
+    breaker_give_up_ms: int
+    tripped_keys: int
     version: str
-    def __init__(self, name: _Optional[str] = ..., queues: _Optional[_Iterable[str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., open_keys: _Optional[int] = ..., full_keys: _Optional[int] = ..., paused_keys: _Optional[int] = ..., starts: _Optional[int] = ..., burst_is_set: _Optional[bool] = ..., patterns: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., queues: _Optional[_Iterable[str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., open_keys: _Optional[int] = ..., full_keys: _Optional[int] = ..., paused_keys: _Optional[int] = ..., starts: _Optional[int] = ..., burst_is_set: _Optional[bool] = ..., patterns: _Optional[_Iterable[str]] = ..., breaker: _Optional[bool] = ..., breaker_failures: _Optional[int] = ..., breaker_give_up_ms: _Optional[int] = ..., tripped_keys: _Optional[int] = ..., version: _Optional[str] = ...) -> None: ...
 
 class LimitKey(_message.Message):
-    __slots__ = ("key", "state", "concurrency", "rate", "period_ms", "burst", "overridden", "units_used", "pending", "opens_at", "holders", "own", "version", "pause_id")
+    __slots__ = ("key", "state", "concurrency", "rate", "period_ms", "burst", "overridden", "units_used", "pending", "opens_at", "holders", "own", "breaker", "version", "pause_id")
     KEY_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -73,6 +83,7 @@ class LimitKey(_message.Message):
     OPENS_AT_FIELD_NUMBER: _ClassVar[int]
     HOLDERS_FIELD_NUMBER: _ClassVar[int]
     OWN_FIELD_NUMBER: _ClassVar[int]
+    BREAKER_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
     key: str
@@ -87,9 +98,28 @@ class LimitKey(_message.Message):
     opens_at: _timestamp_pb2.Timestamp
     holders: _containers.RepeatedCompositeFieldContainer[LimitHolder]
     own: LimitOverride
+    breaker: BreakerStatus
     version: str
     pause_id: str
-    def __init__(self, key: _Optional[str] = ..., state: _Optional[_Union[LimitKeyState, str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., overridden: _Optional[bool] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., opens_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[LimitHolder, _Mapping]]] = ..., own: _Optional[_Union[LimitOverride, _Mapping]] = ..., version: _Optional[str] = ..., pause_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, key: _Optional[str] = ..., state: _Optional[_Union[LimitKeyState, str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., overridden: _Optional[bool] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., opens_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[LimitHolder, _Mapping]]] = ..., own: _Optional[_Union[LimitOverride, _Mapping]] = ..., breaker: _Optional[_Union[BreakerStatus, _Mapping]] = ..., version: _Optional[str] = ..., pause_id: _Optional[str] = ...) -> None: ...
+
+class BreakerStatus(_message.Message):
+    __slots__ = ("failures", "tripped_at", "error", "next_probe_at", "probes", "gives_up_at", "recovery_units")
+    FAILURES_FIELD_NUMBER: _ClassVar[int]
+    TRIPPED_AT_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PROBE_AT_FIELD_NUMBER: _ClassVar[int]
+    PROBES_FIELD_NUMBER: _ClassVar[int]
+    GIVES_UP_AT_FIELD_NUMBER: _ClassVar[int]
+    RECOVERY_UNITS_FIELD_NUMBER: _ClassVar[int]
+    failures: int
+    tripped_at: _timestamp_pb2.Timestamp
+    error: str
+    next_probe_at: _timestamp_pb2.Timestamp
+    probes: int
+    gives_up_at: _timestamp_pb2.Timestamp
+    recovery_units: int
+    def __init__(self, failures: _Optional[int] = ..., tripped_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., error: _Optional[str] = ..., next_probe_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., probes: _Optional[int] = ..., gives_up_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., recovery_units: _Optional[int] = ...) -> None: ...
 
 class LimitOverride(_message.Message):
     __slots__ = ("concurrency", "rate", "period_ms", "burst")
@@ -116,7 +146,7 @@ class LimitHolder(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., worker_id: _Optional[str] = ..., cost: _Optional[int] = ...) -> None: ...
 
 class PutLimitRequest(_message.Message):
-    __slots__ = ("name", "queues", "concurrency", "rate", "period_ms", "burst", "request_id", "validate_only", "patterns", "expected_version")
+    __slots__ = ("name", "queues", "concurrency", "rate", "period_ms", "burst", "request_id", "validate_only", "patterns", "breaker", "breaker_failures", "breaker_give_up_ms", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -126,6 +156,9 @@ class PutLimitRequest(_message.Message):
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     PATTERNS_FIELD_NUMBER: _ClassVar[int]
+    BREAKER_FIELD_NUMBER: _ClassVar[int]
+    BREAKER_FAILURES_FIELD_NUMBER: _ClassVar[int]
+    BREAKER_GIVE_UP_MS_FIELD_NUMBER: _ClassVar[int]
     EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     queues: _containers.RepeatedScalarFieldContainer[str]
@@ -136,8 +169,11 @@ class PutLimitRequest(_message.Message):
     request_id: str
     validate_only: bool
     patterns: _containers.RepeatedScalarFieldContainer[str]
+    breaker: bool
+    breaker_failures: int
+    breaker_give_up_ms: int
     expected_version: str
-    def __init__(self, name: _Optional[str] = ..., queues: _Optional[_Iterable[str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., patterns: _Optional[_Iterable[str]] = ..., expected_version: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., queues: _Optional[_Iterable[str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., patterns: _Optional[_Iterable[str]] = ..., breaker: _Optional[bool] = ..., breaker_failures: _Optional[int] = ..., breaker_give_up_ms: _Optional[int] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class PutLimitResponse(_message.Message):
     __slots__ = ("limit",)
@@ -252,6 +288,42 @@ class ResumeLimitKeyRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., key: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pause_id: _Optional[str] = ...) -> None: ...
 
 class ResumeLimitKeyResponse(_message.Message):
+    __slots__ = ("key",)
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    key: LimitKey
+    def __init__(self, key: _Optional[_Union[LimitKey, _Mapping]] = ...) -> None: ...
+
+class ProbeLimitKeyRequest(_message.Message):
+    __slots__ = ("name", "key", "request_id", "validate_only")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    key: str
+    request_id: str
+    validate_only: bool
+    def __init__(self, name: _Optional[str] = ..., key: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+
+class ProbeLimitKeyResponse(_message.Message):
+    __slots__ = ("key",)
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    key: LimitKey
+    def __init__(self, key: _Optional[_Union[LimitKey, _Mapping]] = ...) -> None: ...
+
+class ResetLimitKeyRequest(_message.Message):
+    __slots__ = ("name", "key", "request_id", "validate_only")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    key: str
+    request_id: str
+    validate_only: bool
+    def __init__(self, name: _Optional[str] = ..., key: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+
+class ResetLimitKeyResponse(_message.Message):
     __slots__ = ("key",)
     KEY_FIELD_NUMBER: _ClassVar[int]
     key: LimitKey

@@ -72,6 +72,16 @@ class LimitServiceStub:
                 request_serializer=corvo_dot_v1_dot_limit__pb2.ResumeLimitKeyRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_limit__pb2.ResumeLimitKeyResponse.FromString,
                 _registered_method=True)
+        self.ProbeLimitKey = channel.unary_unary(
+                '/corvo.v1.LimitService/ProbeLimitKey',
+                request_serializer=corvo_dot_v1_dot_limit__pb2.ProbeLimitKeyRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_limit__pb2.ProbeLimitKeyResponse.FromString,
+                _registered_method=True)
+        self.ResetLimitKey = channel.unary_unary(
+                '/corvo.v1.LimitService/ResetLimitKey',
+                request_serializer=corvo_dot_v1_dot_limit__pb2.ResetLimitKeyRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_limit__pb2.ResetLimitKeyResponse.FromString,
+                _registered_method=True)
         self.ListLimitKeys = channel.unary_unary(
                 '/corvo.v1.LimitService/ListLimitKeys',
                 request_serializer=corvo_dot_v1_dot_limit__pb2.ListLimitKeysRequest.SerializeToString,
@@ -140,10 +150,26 @@ class LimitServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ProbeLimitKey(self, request, context):
+        """Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job succeeds,
+        the key recovers gradually. The request has no effect on a key that is not tripped.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ResetLimitKey(self, request, context):
+        """Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full capacity at
+        once. The key keeps its own capacity and its pause.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ListLimitKeys(self, request, context):
         """Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-        has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
-        rate limit.
+        has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage or failures that still count
+        for its rate limit or circuit breaker.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -186,6 +212,16 @@ def add_LimitServiceServicer_to_server(servicer, server):
                     servicer.ResumeLimitKey,
                     request_deserializer=corvo_dot_v1_dot_limit__pb2.ResumeLimitKeyRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_limit__pb2.ResumeLimitKeyResponse.SerializeToString,
+            ),
+            'ProbeLimitKey': grpc.unary_unary_rpc_method_handler(
+                    servicer.ProbeLimitKey,
+                    request_deserializer=corvo_dot_v1_dot_limit__pb2.ProbeLimitKeyRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_limit__pb2.ProbeLimitKeyResponse.SerializeToString,
+            ),
+            'ResetLimitKey': grpc.unary_unary_rpc_method_handler(
+                    servicer.ResetLimitKey,
+                    request_deserializer=corvo_dot_v1_dot_limit__pb2.ResetLimitKeyRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_limit__pb2.ResetLimitKeyResponse.SerializeToString,
             ),
             'ListLimitKeys': grpc.unary_unary_rpc_method_handler(
                     servicer.ListLimitKeys,
@@ -385,6 +421,60 @@ class LimitService:
             '/corvo.v1.LimitService/ResumeLimitKey',
             corvo_dot_v1_dot_limit__pb2.ResumeLimitKeyRequest.SerializeToString,
             corvo_dot_v1_dot_limit__pb2.ResumeLimitKeyResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ProbeLimitKey(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.LimitService/ProbeLimitKey',
+            corvo_dot_v1_dot_limit__pb2.ProbeLimitKeyRequest.SerializeToString,
+            corvo_dot_v1_dot_limit__pb2.ProbeLimitKeyResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ResetLimitKey(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.LimitService/ResetLimitKey',
+            corvo_dot_v1_dot_limit__pb2.ResetLimitKeyRequest.SerializeToString,
+            corvo_dot_v1_dot_limit__pb2.ResetLimitKeyResponse.FromString,
             options,
             channel_credentials,
             insecure,

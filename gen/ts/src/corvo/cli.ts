@@ -601,6 +601,9 @@ export const methods = {
     {"name":"period_ms","kind":"milliseconds","min":0,"max":86400000,"help":["The period of {rate}, up to a day.","The default is one second."]},
     {"name":"burst","kind":"integer","max":1000000000,"help":["How many jobs with the same key can start at once after an idle period.","Costs count as they do for {rate}.","The default is what {rate} allows in 100 ms, rounded up."]},
     {"name":"patterns","kind":"text","repeated":true,"help":["Applies the limit to every job in the queues that match these patterns, such as thumbnails.*.","This includes jobs that are already waiting or running, and queues that are created later.","Jobs that do not list the limit in flow.limits all share one key, the empty string, and each has a cost of 1.","To create or change a limit with patterns, you also need the permission queues:configure."]},
+    {"name":"breaker","kind":"bool","help":["Gives each key a circuit breaker, so that an outage uses up no attempts.","A key trips when several of its jobs fail in a row.","Its jobs then wait and their failures use no attempts, while one of them starts as a probe every 5 to 60 seconds.","When a probe succeeds, the others start gradually."]},
+    {"name":"breaker_failures","kind":"integer","max":1000000,"help":["How many jobs of a key must fail in a row to trip the circuit breaker.","Only the first failure of each job or step counts.","The default is 5."]},
+    {"name":"breaker_give_up_ms","kind":"milliseconds","min":0,"max":31622400000,"help":["How long a key can stay tripped before its failures use attempts again.","The default is a day."]},
     {"name":"expected_version","kind":"text","help":["Saves the change only if the limit still has this version, and otherwise fails with SETTING_CHANGED.","Use none to require that it does not exist yet."]},
   ]},
   getLimit: {"routes":[{"verb":"GET","path":"/api/v1/limits/{name}","hasBody":false}],"isRead":true,"fields":[
@@ -629,6 +632,14 @@ export const methods = {
     {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},
     {"name":"key","kind":"text","help":["The key to resume."]},
     {"name":"pause_id","kind":"text","help":["Resumes only if the key still has the pause_id that you saw."]},
+  ]},
+  probeLimitKey: {"routes":[{"verb":"POST","path":"/api/v1/limits/{name}/probe","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},
+    {"name":"key","kind":"text","help":["The key to probe.","The empty key stands for the jobs that use the limit without a key."]},
+  ]},
+  resetLimitKey: {"routes":[{"verb":"POST","path":"/api/v1/limits/{name}/reset","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},
+    {"name":"key","kind":"text","help":["The key to reset.","The empty key stands for the jobs that use the limit without a key."]},
   ]},
   listLimitKeys: {"routes":[{"verb":"GET","path":"/api/v1/limits/{name}/keys","hasBody":false}],"isRead":true,"rowsField":"keys","fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},

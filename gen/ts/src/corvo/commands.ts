@@ -130,6 +130,8 @@ export enum Verb {
   DELETE_SIGNALS = 120,
   FORGET_KEYS = 121,
   REGROUP_ERRORS = 133,
+  PROBE_LIMIT_KEY = 140,
+  RESET_LIMIT_KEY = 141,
 }
 
 /** The methods that have the `command` option. */
@@ -189,6 +191,8 @@ export const commandTable = [
   { verb: Verb.SET_LIMIT_KEY, method: LimitService.method.setLimitKey, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.PAUSE_LIMIT_KEY, method: LimitService.method.pauseLimitKey, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.RESUME_LIMIT_KEY, method: LimitService.method.resumeLimitKey, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.PROBE_LIMIT_KEY, method: LimitService.method.probeLimitKey, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.RESET_LIMIT_KEY, method: LimitService.method.resetLimitKey, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_ERROR_GROUP, method: StatsService.method.setErrorGroup, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.CREATE_NAMESPACE, method: NamespaceService.method.createNamespace, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DELETE_NAMESPACE, method: NamespaceService.method.deleteNamespace, addsJobs: false, mayNeedArchive: false },

@@ -42,7 +42,9 @@ export const eventTypes = [
   "cancelling",
   "undeleted",
   "rolling_back",
-  "parked"
+  "parked",
+  "breaker_tripped",
+  "breaker_recovered"
 ] as const;
 
 /** The position of each type in `eventTypes`. The engine stores these numbers. */
@@ -88,4 +90,6 @@ export const EventType = {
   undeleted: 38,
   rollingBack: 39,
   parked: 40,
+  breakerTripped: 41,
+  breakerRecovered: 42,
 } as const;

@@ -584,6 +584,8 @@ export const PutLimitRequestRules = /*@__PURE__*/ (() => ({
   burst: { ...noRules, max: 1000000000 },
   requestId: { ...noRules, maxLength: 128 },
   patterns: { ...noRules, maxItems: 25, items: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" } },
+  breakerFailures: { ...noRules, max: 1000000 },
+  breakerGiveUpMs: { ...noRules, min: 0, max: 31622400000 },
   expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
@@ -619,6 +621,18 @@ export const ResumeLimitKeyRequestRules = /*@__PURE__*/ (() => ({
   key: { ...noRules, maxLength: 255 },
   requestId: { ...noRules, maxLength: 128 },
   pauseId: { ...noRules, maxLength: 64, names: 1 },
+}))();
+
+export const ProbeLimitKeyRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 64, pattern: "[A-Za-z0-9][A-Za-z0-9._-]*", names: 4 },
+  key: { ...noRules, maxLength: 255 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const ResetLimitKeyRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 64, pattern: "[A-Za-z0-9][A-Za-z0-9._-]*", names: 4 },
+  key: { ...noRules, maxLength: 255 },
+  requestId: { ...noRules, maxLength: 128 },
 }))();
 
 export const ListLimitKeysRequestRules = /*@__PURE__*/ (() => ({

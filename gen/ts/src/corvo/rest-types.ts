@@ -112,6 +112,8 @@ export interface Responses {
   setLimitKey: LimitKey;
   pauseLimitKey: LimitKey;
   resumeLimitKey: LimitKey;
+  probeLimitKey: LimitKey;
+  resetLimitKey: LimitKey;
   listLimitKeys: ListLimitKeysResponse;
   getThroughput: ThroughputMinute[];
   getStats: GetStatsResponse;
@@ -981,6 +983,10 @@ export interface Limit {
   starts: number;
   burst_is_set?: boolean;
   patterns?: string[];
+  breaker?: boolean;
+  breaker_failures?: number;
+  breaker_give_up_ms?: number;
+  tripped_keys?: number;
   version?: string;
 }
 
@@ -1004,6 +1010,7 @@ export interface LimitKey {
   opens_at?: string;
   holders?: LimitHolder[];
   own?: LimitOverride;
+  breaker?: BreakerStatus;
   version?: string;
   pause_id?: string;
 }
@@ -1774,6 +1781,16 @@ export interface LimitOverride {
   rate?: number;
   period_ms?: number;
   burst?: number;
+}
+
+export interface BreakerStatus {
+  failures?: number;
+  tripped_at?: string;
+  error?: string;
+  next_probe_at?: string;
+  probes?: number;
+  gives_up_at?: string;
+  recovery_units?: number;
 }
 
 export interface StatsPoint {

@@ -97,9 +97,12 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   const { afterMs, final, leaseLost } = options;
   const { jobs } = s;
   const flags = jobs.flags(row);
-  const attempts = final || jobs.hasFlag(row, cancellingFlag) ? 0 : jobs.maxRetries(row);
+  const isFinal = final || jobs.hasFlag(row, cancellingFlag);
+  const attempts = isFinal ? 0 : jobs.maxRetries(row);
   const attempt = jobs.attempt(row);
-  const isExcused = attempts > 0 && s.hooks.excusesAttempt.first(flags, s, row, false);
+  const isOfStep = attempts > 0 && s.hooks.excusesAttempt.first(flags, s, row, false);
+  const isOutage = !isFinal && !isOfStep && reportToScheduler(s, row, change, options) && attempts > 1;
+  const isExcused = isOfStep || isOutage;
   if (isExcused) updateFacts(s, row, { attemptsBefore: s.job(row).document.attemptsBefore + 1 });
   if (leaseLost) change.setFacts({ leaseLost: 1 });
   change.failure = true;
@@ -109,7 +112,9 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   change.startedMs = jobs.startedMs(row);
   const counted = attempt - s.job(row).document.attemptsBefore;
   const remaining = Math.max(isExcused ? 1 : 0, attempts - counted);
-  const nextMs = s.logTimeMs + (remaining > 0 && counted > 0 ? (afterMs ?? backoffMs(s, row, counted)) : 0);
+  let nextMs = s.logTimeMs;
+  if (isOutage) nextMs += afterMs ?? 0;
+  else if (remaining > 0 && counted > 0) nextMs += afterMs ?? backoffMs(s, row, counted);
   jobs.touch(row);
   jobs.setFailedMs(row, s.logTimeMs);
   const queue = s.queueOfJob(row);
@@ -149,6 +154,14 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   if (hold === undefined) s.emitJobEvent(EventType.retrying, row, queue);
   else announceHold(s, row, hold);
   return { remaining, nextMs };
+}
+
+/** Reports a handler's own error or its time limit, and returns true if an outage excuses it. Steps report their own. */
+function reportToScheduler(s: State, row: number, change: DocumentEdit, { failedSteps }: FailOptions): boolean {
+  const { scheduler } = s.queueOfJob(row);
+  const isOfHandler = change.kind === FailureKind.HANDLER || change.kind === FailureKind.TIME_LIMIT;
+  if (scheduler === undefined || !isOfHandler || failedSteps?.length) return false;
+  return scheduler.failed(row, change.errorBytes, s.jobs.failedMs(row) === 0);
 }
 
 function failureOf(change: DocumentEdit): Failure {

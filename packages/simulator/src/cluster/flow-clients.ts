@@ -2,6 +2,7 @@
 // checks.
 
 import type { Command, Flow, Outcome } from "../model/command.js";
+import { noBreaker } from "../program-flow.js";
 import type { World } from "../world.js";
 import { checkFlowHistory, clockErrorMs, type Pause, type Start } from "./flow-history.js";
 
@@ -11,7 +12,14 @@ type Call = (command: Command) => Promise<Outcome | undefined>;
 /** The two queues share the limit. The first one has the sequences. */
 const queues = ["flow-1", "flow-2"];
 const capacity = { concurrency: 3, rate: 8, periodMs: 1_000, burst: 3 };
-export const flowLimit = { verb: "putLimit", name: "api", queues, patterns: [] as string[], ...capacity } as const;
+export const flowLimit = {
+  verb: "putLimit",
+  name: "api",
+  queues,
+  patterns: [] as string[],
+  ...capacity,
+  ...noBreaker,
+} as const;
 const leaseMs = 2_000;
 const pauseMs = 600;
 const workers = 2;

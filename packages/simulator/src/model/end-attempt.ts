@@ -1,6 +1,7 @@
 // The two ways in which a worker ends an attempt in the model: an ack, or a failure with its back-off.
 
 import { agentLimits, agentWord, endIteration } from "./agent.js";
+import { countFailure, countSuccess } from "./breakers.js";
 import { charge, isReport, nanos, perJobVerdict } from "./budgets.js";
 import type { AckItem, AckStatus, Outcome } from "./command.js";
 import { hold } from "./holds.js";
@@ -24,7 +25,9 @@ export function failAttempt(
   backtrace: string,
   { retryAfterMs, final }: { retryAfterMs?: number; final?: boolean } = {},
 ): number {
-  const remaining = final ? 0 : Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
+  const isOutage = !final && kind !== "lease_expired" && countFailure(state, job, error) && job.maxRetries > 1;
+  if (isOutage) job.attemptsBefore++;
+  const remaining = final ? 0 : Math.max(isOutage ? 1 : 0, job.maxRetries - (job.attempt - job.attemptsBefore));
   state.noteFailure(job, kind, error, backtrace);
   job.suspicion = undefined;
   state.queue(job.queue).failed++;
@@ -36,7 +39,7 @@ export function failAttempt(
     state.endLease(job);
     job.state = "retrying";
     job.failedMs = state.nowMs;
-    job.dueMs = state.nowMs + (retryAfterMs ?? backoffMs(state, job));
+    job.dueMs = state.nowMs + (retryAfterMs ?? (isOutage ? 0 : backoffMs(state, job)));
   }
   return remaining;
 }
@@ -89,6 +92,7 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
   if (refusal) return { status: "refused", refusal };
   if (isReport(item.usage)) charge(state, job, item.usage, true);
   applyReports(state, job, item.limits);
+  countSuccess(state, job);
   const continues = word === "continue" || word === "hold";
   const held = continues || agentLimits(job) ? endIteration(state, job, item, word) : undefined;
   const result = item.result || (keepAbsentResult || continues ? "" : "{}");

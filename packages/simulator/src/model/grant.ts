@@ -1,6 +1,7 @@
 // Leases jobs to workers in the model. A grant is a job as a fetch returns it.
 
 import { agentLimits } from "./agent.js";
+import { countStart, stepAside } from "./breakers.js";
 import { holdForBudget, isRejected, mustHold } from "./budgets.js";
 import type { FetchFrom, Grant, Outcome } from "./command.js";
 import { durationMs } from "./duration.js";
@@ -67,7 +68,7 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
         holdForBudget(state, job, hold);
         continue;
       }
-      if (saveRoom(state, job)) continue;
+      if (saveRoom(state, job) || stepAside(state, job)) continue;
       const process = JSON.stringify([namespaceOf(grants[0]?.queue ?? name), processName]);
       if (conflicts(state, job, process)) {
         postpone(state, job);
@@ -77,6 +78,7 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
       state.leaveLine(job);
       job.state = "active";
       job.takesMerges = false;
+      countStart(state, job);
       chargeStart(state, job);
       takeTurn(queue, job);
       job.attempt++;

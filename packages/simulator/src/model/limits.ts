@@ -1,6 +1,7 @@
 // Concurrency and rate limits per key in the model. Nothing is counted: each question is answered by looking at all jobs.
 
 import type { Refused } from "./admit.js";
+import { type Breaker, breakerRecord, optionsOf } from "./breakers.js";
 import type { CommandOf, Flow, LimitKeyRecord, LimitRecord, LimitReport, Outcome } from "./command.js";
 import { matches } from "./patterns.js";
 import type { Handlers, Job, State } from "./state.js";
@@ -12,6 +13,8 @@ export const limitCommands: Handlers = {
   setLimitKey: changeKey,
   pauseLimitKey: changeKey,
   resumeLimitKey: changeKey,
+  probeLimitKey: changeBreaker,
+  resetLimitKey: changeBreaker,
 };
 
 export interface Limit {
@@ -32,6 +35,7 @@ export interface Key {
   pausedUntilMs: number;
   /** The job with a high cost for which the key is saving room. */
   saver?: Job;
+  breaker?: Breaker;
 }
 
 /** What a job takes from one key. `charged` is what the current attempt has paid to the key's rate. */
@@ -125,15 +129,21 @@ const holdersOf = (state: State, key: Key): Job[] =>
 const sum = (numbers: number[]): number => numbers.reduce((total, one) => total + one, 0);
 const revokedUnits = (state: State, key: Key): number =>
   sum(state.revoked.flatMap(({ units }) => units).map((use) => (use.key === key ? use.cost : 0)));
-const unitsUsed = (state: State, key: Key): number =>
+export const unitsUsed = (state: State, key: Key): number =>
   sum(holdersOf(state, key).map((job) => costOf(job, key) || 1)) + revokedUnits(state, key);
+
+export const pendingOf = (state: State, key: Key): number =>
+  jobsOf(state, key).filter((job) => job.state === "pending").length + sharedPending(state, key);
+export const fullConcurrency = (key: Key): number => capacityOf(key).concurrency || Infinity;
+const concurrencyNow = (key: Key): number => Math.min(fullConcurrency(key), key.breaker?.recoveryUnits ?? Infinity);
 
 /** A job that costs more than the whole capacity runs alone. */
 function hasRoom(state: State, key: Key, cost: number): boolean {
-  const [{ concurrency }, used] = [capacityOf(key), unitsUsed(state, key)];
-  return concurrency === 0 || used === 0 || used + cost <= concurrency;
+  const used = unitsUsed(state, key);
+  return used === 0 || used + cost <= concurrencyNow(key);
 }
 
+const probeMsOf = (key: Key): number => key.breaker?.outage?.probeMs ?? 0;
 const isFull = (state: State, key: Key): boolean => key.saver !== undefined || !hasRoom(state, key, 1);
 
 /** Returns how long it takes until the key's bucket has one unit. */
@@ -142,8 +152,9 @@ function refillMs(key: Key): number {
   return rate === 0 ? 0 : Math.max(0, Math.ceil((key.spent - (burst - 1) * periodMs) / rate));
 }
 
-export function stateOf(state: State, key: Key): "paused" | "full" | "rate_limited" | "open" {
+export function stateOf(state: State, key: Key): "paused" | "tripped" | "full" | "rate_limited" | "open" {
   if (key.pausedUntilMs > state.nowMs) return "paused";
+  if (probeMsOf(key) > state.nowMs) return "tripped";
   if (isFull(state, key)) return "full";
   return refillMs(key) > 0 ? "rate_limited" : "open";
 }
@@ -151,9 +162,9 @@ export function stateOf(state: State, key: Key): "paused" | "full" | "rate_limit
 /** Returns how many jobs with a cost of 1 could start on a key at once. */
 export function freeUnits(state: State, key: Key): number {
   if (stateOf(state, key) !== "open") return 0;
-  const { concurrency, rate, periodMs, burst } = capacityOf(key);
+  const { rate, periodMs, burst } = capacityOf(key);
   const byRate = rate === 0 ? Infinity : Math.floor(burst - key.spent / periodMs);
-  return Math.min(concurrency === 0 ? Infinity : concurrency - unitsUsed(state, key), byRate);
+  return Math.min(concurrencyNow(key) - unitsUsed(state, key), byRate, key.breaker?.outage ? 1 : Infinity);
 }
 
 /** Closes the keys that have no room for this job until they have. Returns whether there were any. */
@@ -234,6 +245,7 @@ function putLimit(state: State, settings: CommandOf<"putLimit">): Outcome {
   edit(state, limit, () => {
     limit.settings = settings;
     keyNamed(limit, "");
+    for (const key of settings.breaker ? [] : limit.keys.values()) key.breaker = undefined;
   });
   return { kind: "limit", limit: limitRecord(state, limit) };
 }
@@ -266,14 +278,27 @@ function changeKey(state: State, command: CommandOf<"setLimitKey" | "pauseLimitK
   return { kind: "limitKey", key: keyRecord(state, key) };
 }
 
-/** Reports whether a key changes by itself, because it has a debt or a pause that ends. */
+function changeBreaker(state: State, command: CommandOf<"probeLimitKey" | "resetLimitKey">): Outcome {
+  const limit = limitNamed(state, state.namespace || "default", command.name);
+  if (!limit) return notFound;
+  if (!limit.settings.breaker) return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
+  const key = keyNamed(limit, command.key);
+  if (command.verb === "resetLimitKey") key.breaker = undefined;
+  else if (key.breaker?.outage) key.breaker.outage.probeMs = Math.min(probeMsOf(key), state.nowMs);
+  stopSaving(state);
+  return { kind: "limitKey", key: keyRecord(state, key) };
+}
+
+/** Reports whether a key changes by itself, because it has a debt, a pause that ends or a probe to come. */
 export function isRecovering(state: State, key: Key): boolean {
-  return key.spent > 0 || (key.pausedUntilMs > state.nowMs && key.pausedUntilMs < Infinity);
+  return (
+    key.spent > 0 || probeMsOf(key) > state.nowMs || (key.pausedUntilMs > state.nowMs && key.pausedUntilMs < Infinity)
+  );
 }
 
 /** Returns when a key's pause has ended and its bucket has a unit, or Infinity if it does not wait for either. */
 export function opensMs(state: State, key: Key): number {
-  const atMs = Math.max(key.pausedUntilMs, state.nowMs + refillMs(key));
+  const atMs = Math.max(key.pausedUntilMs, probeMsOf(key), state.nowMs + refillMs(key));
   return atMs > state.nowMs && !isFull(state, key) ? atMs : Infinity;
 }
 
@@ -283,6 +308,7 @@ export function keysInUse(state: State, limit: Limit): Key[] {
     (key) =>
       (isShared(key) && limit.settings.patterns.length + sharedPending(state, key) > 0) ||
       key.own ||
+      key.breaker ||
       key.spent > 0 ||
       key.pausedUntilMs > state.nowMs ||
       jobsOf(state, key).length + unitsUsed(state, key) > 0,
@@ -293,12 +319,13 @@ export function keyRecord(state: State, key: Key): LimitKeyRecord {
   const holders = holdersOf(state, key).flatMap(({ id }) => (state.jobs.has(id) ? id : []));
   return {
     key: key.name,
-    state: stateOf(state, key),
+    state: key.breaker?.outage && key.pausedUntilMs <= state.nowMs ? "tripped" : stateOf(state, key),
     ...capacityOf(key),
     unitsUsed: unitsUsed(state, key),
-    pending: jobsOf(state, key).filter((job) => job.state === "pending").length + sharedPending(state, key),
+    pending: pendingOf(state, key),
     holders: holders.length < 10 ? holders.sort() : [],
     own: key.own,
+    breaker: breakerRecord(key),
     version: "", // The server adds versions to what the engine returns.
   };
 }
@@ -316,6 +343,8 @@ export function limitRecord(state: State, limit: Limit): LimitRecord {
     openKeys: count("open"),
     fullKeys: count("full", "rate_limited"),
     pausedKeys: count("paused"),
+    trippedKeys: count("tripped"),
+    ...optionsOf(limit),
     starts: limit.starts,
     burstIsSet: limit.settings.burst > 0,
     version: "",

@@ -1,5 +1,6 @@
 // What happens in the model when the leader's system clock is set.
 
+import { shiftBreaker } from "./breakers.js";
 import { dayMs } from "./budgets.js";
 import { allKeys } from "./limits.js";
 import { clockPutBack } from "./schedules.js";
@@ -25,7 +26,10 @@ export function setClock(state: State, ms: number): void {
     job.pendingSinceMs += ms;
     job.dueByMs! += ms;
   }
-  for (const key of allKeys(state)) key.pausedUntilMs += ms;
+  for (const key of allKeys(state)) {
+    key.pausedUntilMs += ms;
+    shiftBreaker(key, ms);
+  }
   for (const queue of state.queues.values()) queue.grantsMs = queue.grantsMs.map((at) => at + ms);
   for (const worker of state.workers.values()) {
     worker.lastHeartbeatMs += ms;

@@ -120,6 +120,8 @@ const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
   setLimitKey: limitKey,
   pauseLimitKey: limitKey,
   resumeLimitKey: limitKey,
+  probeLimitKey: limitKey,
+  resetLimitKey: limitKey,
 };
 
 function limitKey({ key }: ResponseOf<"setLimitKey">): Outcome {

@@ -30,6 +30,8 @@ interface Remedy {
  * cannot show one of its arguments.
  */
 export function remedyCommand({ action = "", jobId = "", name = "", key, value, namespace }: Remedy): string {
+  // Without the flag, these commands reject a limit that also has other keys.
+  const anyKey = key ? { key } : { "key=": true };
   const commands: Record<string, [command: string, args: string[], flags?: Record<string, unknown>]> = {
     retry: ["retry", [jobId]],
     cancel: ["cancel", [jobId]],
@@ -44,6 +46,8 @@ export function remedyCommand({ action = "", jobId = "", name = "", key, value, 
     resume_queues: ["queue resume", [], { pattern: name }],
     set_queue_concurrency: ["queue set-concurrency", [name, String(value)]],
     resume_limit: ["limit resume", [name], { key }],
+    probe_limit: ["limit probe", [name], anyKey],
+    reset_limit: ["limit reset", [name], anyKey],
     set_limit_concurrency: ["limit set", [name], { key, concurrency: value }],
     set_limit_rate: ["limit set", [name], { key, rate: value }],
   };

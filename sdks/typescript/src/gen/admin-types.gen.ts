@@ -11,6 +11,7 @@ export type {
   BatchInfo,
   BillingOptions,
   BillingRow,
+  BreakerStatus,
   BudgetInfo,
   BulkAction,
   BulkErrorMessage,

@@ -800,7 +800,7 @@ export class Limits {
    * @returns The limit as it is now.
    */
   async put(name: string, options: LimitOptions = {}): Promise<LimitInfo> {
-    checkOptions("limits.put", options, { ...changeOptionNames, queues: true, concurrency: true, rate: true, periodMs: true, burst: true, patterns: true });
+    checkOptions("limits.put", options, { ...changeOptionNames, queues: true, concurrency: true, rate: true, periodMs: true, burst: true, patterns: true, breaker: true, breakerFailures: true, breakerGiveUpMs: true });
     const request = {
       name: convert.checkedType("name", name, "string"),
       queues: options.queues === undefined ? undefined : convert.checkedList("queues", options.queues).map((item) => convert.checkedType("queues", item, "string")),
@@ -809,6 +809,9 @@ export class Limits {
       periodMs: options.periodMs === undefined ? undefined : BigInt(convert.checkedInteger("periodMs", options.periodMs, 0, 86400000)),
       burst: options.burst === undefined ? undefined : convert.checkedInteger("burst", options.burst, 0, 1000000000),
       patterns: options.patterns === undefined ? undefined : convert.checkedList("patterns", options.patterns).map((item) => convert.checkedType("patterns", item, "string")),
+      breaker: options.breaker === undefined ? undefined : convert.checkedType("breaker", options.breaker, "boolean"),
+      breakerFailures: options.breakerFailures === undefined ? undefined : convert.checkedInteger("breakerFailures", options.breakerFailures, 0, 1000000),
+      breakerGiveUpMs: options.breakerGiveUpMs === undefined ? undefined : BigInt(convert.checkedInteger("breakerGiveUpMs", options.breakerGiveUpMs, 0, 31622400000)),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(limitPb.LimitService).putLimit({ ...request, requestId }, call));
     return decodeLimitInfo(response.limit ?? create(limitPb.LimitSchema));
@@ -924,9 +927,49 @@ export class Limits {
   }
 
   /**
+   * Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job
+   * succeeds, the key recovers gradually. The request has no effect on a key that is not tripped.
+   *
+   * @param name The name of the limit.
+   *
+   * @param key The key to probe. The empty key stands for the jobs that use the limit without a key.
+   *
+   * @returns The key's settings, state and usage after the change.
+   */
+  async probe(name: string, key: string, options: ChangeOptions = {}): Promise<LimitKeyInfo> {
+    checkOptions("limits.probe", options, { ...changeOptionNames });
+    const request = {
+      name: convert.checkedType("name", name, "string"),
+      key: convert.checkedType("key", key, "string"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(limitPb.LimitService).probeLimitKey({ ...request, requestId }, call));
+    return decodeLimitKeyInfo(response.key ?? create(limitPb.LimitKeySchema));
+  }
+
+  /**
+   * Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full capacity
+   * at once. The key keeps its own capacity and its pause.
+   *
+   * @param name The name of the limit.
+   *
+   * @param key The key to reset. The empty key stands for the jobs that use the limit without a key.
+   *
+   * @returns The key's settings, state and usage after the change.
+   */
+  async reset(name: string, key: string, options: ChangeOptions = {}): Promise<LimitKeyInfo> {
+    checkOptions("limits.reset", options, { ...changeOptionNames });
+    const request = {
+      name: convert.checkedType("name", name, "string"),
+      key: convert.checkedType("key", key, "string"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(limitPb.LimitService).resetLimitKey({ ...request, requestId }, call));
+    return decodeLimitKeyInfo(response.key ?? create(limitPb.LimitKeySchema));
+  }
+
+  /**
    * Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only
-   * while it has unfinished jobs, has settings from `limits.setKey`, is paused, or has recent usage that still
-   * counts against its rate limit.
+   * while it has unfinished jobs, has settings from `limits.setKey`, is paused, or has recent usage or failures
+   * that still count for its rate limit or circuit breaker.
    *
    * @param name The name of the limit.
    */
@@ -1107,7 +1150,7 @@ export class Webhooks {
     const request = {
       url: convert.checkedType("url", url, "string"),
       id: options.id === undefined ? undefined : convert.checkedType("id", convert.notEmpty("id", options.id), "string"),
-      events: options.events === undefined ? undefined : convert.checkedList("events", options.events).map((item) => convert.checkedWord("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap", "*"])),
+      events: options.events === undefined ? undefined : convert.checkedList("events", options.events).map((item) => convert.checkedWord("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered", "gap", "*"])),
       secret: options.secret === undefined ? undefined : convert.checkedType("secret", options.secret, "string"),
       enabled: options.enabled === undefined ? undefined : convert.checkedType("enabled", options.enabled, "boolean"),
       retryLimit: options.retryLimit === undefined ? undefined : convert.checkedInteger("retryLimit", options.retryLimit, 0, 100),

@@ -28,7 +28,7 @@ import * as convert from "../gen/conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "../core/option-names.js";
-import type { WaitCode, RemedyAction, WaitKind, ConditionKind, ConditionSeverity, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, Condition, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, AuditChange, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkErrorMessage, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, RunTimes, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
+import type { WaitCode, RemedyAction, WaitKind, ConditionKind, ConditionSeverity, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, Condition, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, AuditChange, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkErrorMessage, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, BreakerStatus, LimitKeys, ThroughputMinute, Stats, StatsPoint, RunTimes, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
 
 export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
   return {
@@ -1116,6 +1116,10 @@ export function decodeLimitInfo(message: limitPb.Limit): LimitInfo {
     starts: Number(message.starts),
     burstIsSet: message.burstIsSet,
     patterns: message.patterns.map((item) => item),
+    breaker: message.breaker,
+    breakerFailures: message.breakerFailures,
+    breakerGiveUpMs: Number(message.breakerGiveUpMs),
+    trippedKeys: Number(message.trippedKeys),
   };
 }
 
@@ -1133,6 +1137,7 @@ export function decodeLimitKeyInfo(message: limitPb.LimitKey): LimitKeyInfo {
     opensAt: message.opensAt === undefined ? undefined : timestampDate(message.opensAt),
     holders: message.holders.map((item) => decodeLimitHolder(item)),
     own: message.own === undefined ? undefined : decodeLimitOverride(message.own),
+    breaker: message.breaker === undefined ? undefined : decodeBreakerStatus(message.breaker),
   };
 }
 
@@ -1151,6 +1156,18 @@ export function decodeLimitOverride(message: limitPb.LimitOverride): LimitOverri
     rate: message.rate,
     periodMs: Number(message.periodMs),
     burst: message.burst,
+  };
+}
+
+export function decodeBreakerStatus(message: limitPb.BreakerStatus): BreakerStatus {
+  return {
+    failures: message.failures,
+    trippedAt: message.trippedAt === undefined ? undefined : timestampDate(message.trippedAt),
+    error: message.error,
+    nextProbeAt: message.nextProbeAt === undefined ? undefined : timestampDate(message.nextProbeAt),
+    probes: message.probes,
+    givesUpAt: message.givesUpAt === undefined ? undefined : timestampDate(message.givesUpAt),
+    recoveryUnits: Number(message.recoveryUnits),
   };
 }
 

@@ -9,13 +9,13 @@ import type { CallOptions, ChangeOptions } from "../core/calls.js";
 export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling" | "handler_stopping" | "parked" | "handed_back";
 
 /** What a remedy asks you to do. "The job" is the one in the remedy's `job_id`. */
-export type RemedyAction = "retry" | "cancel" | "cancel_by_force" | "cancel_and_undo" | "approve" | "signal" | "explain" | "list_steps" | "list_budgets" | "resume_queue" | "resume_queues" | "set_queue_concurrency" | "resume_limit" | "set_limit_concurrency" | "set_limit_rate";
+export type RemedyAction = "retry" | "cancel" | "cancel_by_force" | "cancel_and_undo" | "approve" | "signal" | "explain" | "list_steps" | "list_budgets" | "resume_queue" | "resume_queues" | "set_queue_concurrency" | "resume_limit" | "set_limit_concurrency" | "set_limit_rate" | "probe_limit" | "reset_limit";
 
 /** What a workflow is waiting for at one step. */
 export type WaitKind = "signal" | "sleep" | "question" | "child" | "race" | "attempt";
 
 /** The kinds of conditions. */
-export type ConditionKind = "starting" | "copying" | "no_room_for_copy" | "inspecting" | "stopped_serving" | "no_leader" | "shard_without_leader" | "forming" | "node_unreachable" | "node_lagging" | "node_damaged" | "node_diverged" | "node_drained" | "other_cluster" | "wrong_clock" | "disk_full" | "memory_full" | "disk_failed" | "disk_almost_full" | "disk_low" | "disk_full_soon" | "disk_filling" | "disk_hanging" | "disk_slow" | "records_lost" | "records_damaged" | "archive_unchecked" | "records_repaired" | "overloaded" | "scheduler_stalled" | "search_behind" | "backup_failing" | "backup_missing" | "no_backup" | "settings_differ" | "not_durable" | "shards_idle" | "authentication_off" | "open_to_all" | "certificate_expiring" | "certificate_expired" | "namespace_full" | "no_worker" | "workers_crashing" | "leases_expiring" | "parked" | "dying" | "growing" | "jobs_waiting" | "budget_exceeded" | "webhook_failing" | "held_too_long" | "webhook_dropping" | "erasure_delayed";
+export type ConditionKind = "starting" | "copying" | "no_room_for_copy" | "inspecting" | "stopped_serving" | "no_leader" | "shard_without_leader" | "forming" | "node_unreachable" | "node_lagging" | "node_damaged" | "node_diverged" | "node_drained" | "other_cluster" | "wrong_clock" | "disk_full" | "memory_full" | "disk_failed" | "disk_almost_full" | "disk_low" | "disk_full_soon" | "disk_filling" | "disk_hanging" | "disk_slow" | "records_lost" | "records_damaged" | "archive_unchecked" | "records_repaired" | "overloaded" | "scheduler_stalled" | "search_behind" | "backup_failing" | "backup_missing" | "no_backup" | "settings_differ" | "not_durable" | "shards_idle" | "authentication_off" | "open_to_all" | "certificate_expiring" | "certificate_expired" | "namespace_full" | "no_worker" | "workers_crashing" | "leases_expiring" | "parked" | "dying" | "growing" | "jobs_waiting" | "budget_exceeded" | "webhook_failing" | "held_too_long" | "webhook_dropping" | "erasure_delayed" | "breaker_tripped";
 
 /** How serious a condition is. */
 export type ConditionSeverity = "notice" | "warning" | "error";
@@ -39,7 +39,7 @@ export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "m
 export type CancelCause = "request" | "handler" | "replaced" | "budget" | "parent" | "deadlock";
 
 /** Whether a limit currently allows the jobs with a given key, such as a customer ID, to start. */
-export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";
+export type LimitKeyState = "open" | "full" | "rate_limited" | "paused" | "tripped";
 
 /** What a schedule does when a run is due but the job from its previous run has not finished. */
 export type Overlap = "skip" | "allow" | "buffer_one" | "cancel_previous";
@@ -68,7 +68,7 @@ export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jit
  * The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for
  * example `queue_paused`.
  */
-export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling" | "undeleted" | "rolling_back" | "parked";
+export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling" | "undeleted" | "rolling_back" | "parked" | "breaker_tripped" | "breaker_recovered";
 
 /**
  * `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
@@ -793,13 +793,13 @@ export interface Condition {
   severity: ConditionSeverity;
   /**
    * The part of Corvo that the problem belongs to. `cluster`, `node`, `disk`, `archive`, `backup`, `settings`
-   * and `access` concern the server, and `queues`, `workers`, `holds`, `budgets`, `webhooks` and `namespace` its
-   * jobs.
+   * and `access` concern the server, and `queues`, `workers`, `holds`, `limits`, `budgets`, `webhooks` and
+   * `namespace` its jobs.
    */
   area: string;
   /**
-   * The name of the affected node, flag, queue, budget, webhook or namespace. It is empty if there is no such
-   * name.
+   * The name of the affected node, flag, queue, limit, budget, webhook or namespace. It is empty if there is
+   * none.
    */
   subject: string;
   /** When the problem started, or when the server noticed it. It is not set if the server cannot tell. */
@@ -2281,8 +2281,8 @@ export interface LimitInfo {
   /** The number of pending jobs that use the limit. */
   pending: number;
   /**
-   * The number of keys that are neither paused nor at their concurrency or rate limit. It counts only keys that
-   * `limits.keys` can list, such as those with unfinished jobs.
+   * The number of keys that let jobs start. It counts only keys that `limits.keys` can list, such as those with
+   * unfinished jobs.
    */
   openKeys: number;
   /** The number of keys that are at their concurrency or rate limit. */
@@ -2295,6 +2295,14 @@ export interface LimitInfo {
   burstIsSet: boolean;
   /** Queue name patterns. The limit applies to every job in a matching queue. */
   patterns: string[];
+  /** True if the limit has a circuit breaker. */
+  breaker: boolean;
+  /** How many jobs of a key must fail in a row to trip the circuit breaker. */
+  breakerFailures: number;
+  /** How long a key can stay tripped before its failures use attempts again, in milliseconds. */
+  breakerGiveUpMs: number;
+  /** The number of keys that have tripped the circuit breaker, and are not paused. */
+  trippedKeys: number;
 }
 
 /** The state of one key of a limit. */
@@ -2323,12 +2331,14 @@ export interface LimitKeyInfo {
   unitsUsed: number;
   /** The number of pending jobs that use the key. */
   pending: number;
-  /** When the key lets jobs start again, if it is waiting for its rate limit or for a pause to expire. */
+  /** When the key lets jobs start again, if it is waiting for its rate limit, a pause or the next probe. */
   opensAt: Date | undefined;
   /** Up to 10 of the running jobs that use the key. */
   holders: LimitHolder[];
   /** The concurrency and rate settings that you gave this key with `limits.setKey`, if any. */
   own: LimitOverride | undefined;
+  /** What the limit's circuit breaker knows about the key. It is not set while the key is healthy. */
+  breaker: BreakerStatus | undefined;
 }
 
 /** A running job that counts against one key of a limit, such as one customer's key. */
@@ -2356,6 +2366,33 @@ export interface LimitOverride {
   periodMs: number;
   /** How many of the key's jobs can start at once after an idle period. Costs count as they do for `rate`. */
   burst: number;
+}
+
+/**
+ * The circuit breaker's view of a key whose jobs have failed recently. Corvo forgets it after an hour in which
+ * the key has had no failure and no probe.
+ */
+export interface BreakerStatus {
+  /**
+   * How many jobs have failed for their first time since the key's latest success. The count stops when the key
+   * trips.
+   */
+  failures: number;
+  /** When the key tripped, if it is tripped now. */
+  trippedAt: Date | undefined;
+  /** The start of the latest error of a tripped key. */
+  error: string;
+  /**
+   * When a tripped key lets its next job start. The time is in the past if no job or worker has been available
+   * since.
+   */
+  nextProbeAt: Date | undefined;
+  /** How many jobs have started since the key tripped. */
+  probes: number;
+  /** When the failures of a tripped key begin to use attempts again. */
+  givesUpAt: Date | undefined;
+  /** The units that the running jobs of a recovering key can use for now. It is 0 unless the key is recovering. */
+  recoveryUnits: number;
 }
 
 /** The result of `limits.keys`. */
@@ -3504,6 +3541,22 @@ export interface LimitOptions extends ChangeOptions {
    * items.
    */
   patterns?: readonly string[];
+  /**
+   * Gives each key a circuit breaker, so that an outage uses up no attempts. A key trips when several of its
+   * jobs fail in a row. Its jobs then wait and their failures use no attempts, while one of them starts as a
+   * probe every 5 to 60 seconds. When a probe succeeds, the others start gradually.
+   */
+  breaker?: boolean;
+  /**
+   * How many jobs of a key must fail in a row to trip the circuit breaker. Only the first failure of each job or
+   * step counts. The default is 5. The largest allowed value is 1,000,000.
+   */
+  breakerFailures?: number;
+  /**
+   * How long a key can stay tripped before its failures use attempts again, in milliseconds. The default is a
+   * day. The longest allowed duration is 366 days.
+   */
+  breakerGiveUpMs?: number;
 }
 
 /** The options of `client.limits.setKey`. */

@@ -53,6 +53,12 @@ const (
 	// LimitServiceResumeLimitKeyProcedure is the fully-qualified name of the LimitService's
 	// ResumeLimitKey RPC.
 	LimitServiceResumeLimitKeyProcedure = "/corvo.v1.LimitService/ResumeLimitKey"
+	// LimitServiceProbeLimitKeyProcedure is the fully-qualified name of the LimitService's
+	// ProbeLimitKey RPC.
+	LimitServiceProbeLimitKeyProcedure = "/corvo.v1.LimitService/ProbeLimitKey"
+	// LimitServiceResetLimitKeyProcedure is the fully-qualified name of the LimitService's
+	// ResetLimitKey RPC.
+	LimitServiceResetLimitKeyProcedure = "/corvo.v1.LimitService/ResetLimitKey"
 	// LimitServiceListLimitKeysProcedure is the fully-qualified name of the LimitService's
 	// ListLimitKeys RPC.
 	LimitServiceListLimitKeysProcedure = "/corvo.v1.LimitService/ListLimitKeys"
@@ -80,9 +86,15 @@ type LimitServiceClient interface {
 	// example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
 	// immediately.
 	ResumeLimitKey(context.Context, *connect.Request[v1.ResumeLimitKeyRequest]) (*connect.Response[v1.ResumeLimitKeyResponse], error)
+	// Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job succeeds,
+	// the key recovers gradually. The request has no effect on a key that is not tripped.
+	ProbeLimitKey(context.Context, *connect.Request[v1.ProbeLimitKeyRequest]) (*connect.Response[v1.ProbeLimitKeyResponse], error)
+	// Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full capacity at
+	// once. The key keeps its own capacity and its pause.
+	ResetLimitKey(context.Context, *connect.Request[v1.ResetLimitKeyRequest]) (*connect.Response[v1.ResetLimitKeyResponse], error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
-	// rate limit.
+	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage or failures that still count
+	// for its rate limit or circuit breaker.
 	ListLimitKeys(context.Context, *connect.Request[v1.ListLimitKeysRequest]) (*connect.Response[v1.ListLimitKeysResponse], error)
 }
 
@@ -141,6 +153,18 @@ func NewLimitServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithSchema(limitServiceMethods.ByName("ResumeLimitKey")),
 			connect.WithClientOptions(opts...),
 		),
+		probeLimitKey: connect.NewClient[v1.ProbeLimitKeyRequest, v1.ProbeLimitKeyResponse](
+			httpClient,
+			baseURL+LimitServiceProbeLimitKeyProcedure,
+			connect.WithSchema(limitServiceMethods.ByName("ProbeLimitKey")),
+			connect.WithClientOptions(opts...),
+		),
+		resetLimitKey: connect.NewClient[v1.ResetLimitKeyRequest, v1.ResetLimitKeyResponse](
+			httpClient,
+			baseURL+LimitServiceResetLimitKeyProcedure,
+			connect.WithSchema(limitServiceMethods.ByName("ResetLimitKey")),
+			connect.WithClientOptions(opts...),
+		),
 		listLimitKeys: connect.NewClient[v1.ListLimitKeysRequest, v1.ListLimitKeysResponse](
 			httpClient,
 			baseURL+LimitServiceListLimitKeysProcedure,
@@ -160,6 +184,8 @@ type limitServiceClient struct {
 	setLimitKey    *connect.Client[v1.SetLimitKeyRequest, v1.SetLimitKeyResponse]
 	pauseLimitKey  *connect.Client[v1.PauseLimitKeyRequest, v1.PauseLimitKeyResponse]
 	resumeLimitKey *connect.Client[v1.ResumeLimitKeyRequest, v1.ResumeLimitKeyResponse]
+	probeLimitKey  *connect.Client[v1.ProbeLimitKeyRequest, v1.ProbeLimitKeyResponse]
+	resetLimitKey  *connect.Client[v1.ResetLimitKeyRequest, v1.ResetLimitKeyResponse]
 	listLimitKeys  *connect.Client[v1.ListLimitKeysRequest, v1.ListLimitKeysResponse]
 }
 
@@ -198,6 +224,16 @@ func (c *limitServiceClient) ResumeLimitKey(ctx context.Context, req *connect.Re
 	return c.resumeLimitKey.CallUnary(ctx, req)
 }
 
+// ProbeLimitKey calls corvo.v1.LimitService.ProbeLimitKey.
+func (c *limitServiceClient) ProbeLimitKey(ctx context.Context, req *connect.Request[v1.ProbeLimitKeyRequest]) (*connect.Response[v1.ProbeLimitKeyResponse], error) {
+	return c.probeLimitKey.CallUnary(ctx, req)
+}
+
+// ResetLimitKey calls corvo.v1.LimitService.ResetLimitKey.
+func (c *limitServiceClient) ResetLimitKey(ctx context.Context, req *connect.Request[v1.ResetLimitKeyRequest]) (*connect.Response[v1.ResetLimitKeyResponse], error) {
+	return c.resetLimitKey.CallUnary(ctx, req)
+}
+
 // ListLimitKeys calls corvo.v1.LimitService.ListLimitKeys.
 func (c *limitServiceClient) ListLimitKeys(ctx context.Context, req *connect.Request[v1.ListLimitKeysRequest]) (*connect.Response[v1.ListLimitKeysResponse], error) {
 	return c.listLimitKeys.CallUnary(ctx, req)
@@ -225,9 +261,15 @@ type LimitServiceHandler interface {
 	// example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
 	// immediately.
 	ResumeLimitKey(context.Context, *connect.Request[v1.ResumeLimitKeyRequest]) (*connect.Response[v1.ResumeLimitKeyResponse], error)
+	// Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job succeeds,
+	// the key recovers gradually. The request has no effect on a key that is not tripped.
+	ProbeLimitKey(context.Context, *connect.Request[v1.ProbeLimitKeyRequest]) (*connect.Response[v1.ProbeLimitKeyResponse], error)
+	// Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full capacity at
+	// once. The key keeps its own capacity and its pause.
+	ResetLimitKey(context.Context, *connect.Request[v1.ResetLimitKeyRequest]) (*connect.Response[v1.ResetLimitKeyResponse], error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
-	// rate limit.
+	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage or failures that still count
+	// for its rate limit or circuit breaker.
 	ListLimitKeys(context.Context, *connect.Request[v1.ListLimitKeysRequest]) (*connect.Response[v1.ListLimitKeysResponse], error)
 }
 
@@ -282,6 +324,18 @@ func NewLimitServiceHandler(svc LimitServiceHandler, opts ...connect.HandlerOpti
 		connect.WithSchema(limitServiceMethods.ByName("ResumeLimitKey")),
 		connect.WithHandlerOptions(opts...),
 	)
+	limitServiceProbeLimitKeyHandler := connect.NewUnaryHandler(
+		LimitServiceProbeLimitKeyProcedure,
+		svc.ProbeLimitKey,
+		connect.WithSchema(limitServiceMethods.ByName("ProbeLimitKey")),
+		connect.WithHandlerOptions(opts...),
+	)
+	limitServiceResetLimitKeyHandler := connect.NewUnaryHandler(
+		LimitServiceResetLimitKeyProcedure,
+		svc.ResetLimitKey,
+		connect.WithSchema(limitServiceMethods.ByName("ResetLimitKey")),
+		connect.WithHandlerOptions(opts...),
+	)
 	limitServiceListLimitKeysHandler := connect.NewUnaryHandler(
 		LimitServiceListLimitKeysProcedure,
 		svc.ListLimitKeys,
@@ -305,6 +359,10 @@ func NewLimitServiceHandler(svc LimitServiceHandler, opts ...connect.HandlerOpti
 			limitServicePauseLimitKeyHandler.ServeHTTP(w, r)
 		case LimitServiceResumeLimitKeyProcedure:
 			limitServiceResumeLimitKeyHandler.ServeHTTP(w, r)
+		case LimitServiceProbeLimitKeyProcedure:
+			limitServiceProbeLimitKeyHandler.ServeHTTP(w, r)
+		case LimitServiceResetLimitKeyProcedure:
+			limitServiceResetLimitKeyHandler.ServeHTTP(w, r)
 		case LimitServiceListLimitKeysProcedure:
 			limitServiceListLimitKeysHandler.ServeHTTP(w, r)
 		default:
@@ -342,6 +400,14 @@ func (UnimplementedLimitServiceHandler) PauseLimitKey(context.Context, *connect.
 
 func (UnimplementedLimitServiceHandler) ResumeLimitKey(context.Context, *connect.Request[v1.ResumeLimitKeyRequest]) (*connect.Response[v1.ResumeLimitKeyResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.LimitService.ResumeLimitKey is not implemented"))
+}
+
+func (UnimplementedLimitServiceHandler) ProbeLimitKey(context.Context, *connect.Request[v1.ProbeLimitKeyRequest]) (*connect.Response[v1.ProbeLimitKeyResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.LimitService.ProbeLimitKey is not implemented"))
+}
+
+func (UnimplementedLimitServiceHandler) ResetLimitKey(context.Context, *connect.Request[v1.ResetLimitKeyRequest]) (*connect.Response[v1.ResetLimitKeyResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.LimitService.ResetLimitKey is not implemented"))
 }
 
 func (UnimplementedLimitServiceHandler) ListLimitKeys(context.Context, *connect.Request[v1.ListLimitKeysRequest]) (*connect.Response[v1.ListLimitKeysResponse], error) {

@@ -30,6 +30,8 @@ const (
 	LimitService_SetLimitKey_FullMethodName    = "/corvo.v1.LimitService/SetLimitKey"
 	LimitService_PauseLimitKey_FullMethodName  = "/corvo.v1.LimitService/PauseLimitKey"
 	LimitService_ResumeLimitKey_FullMethodName = "/corvo.v1.LimitService/ResumeLimitKey"
+	LimitService_ProbeLimitKey_FullMethodName  = "/corvo.v1.LimitService/ProbeLimitKey"
+	LimitService_ResetLimitKey_FullMethodName  = "/corvo.v1.LimitService/ResetLimitKey"
 	LimitService_ListLimitKeys_FullMethodName  = "/corvo.v1.LimitService/ListLimitKeys"
 )
 
@@ -61,9 +63,15 @@ type LimitServiceClient interface {
 	// example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
 	// immediately.
 	ResumeLimitKey(ctx context.Context, in *ResumeLimitKeyRequest, opts ...grpc.CallOption) (*ResumeLimitKeyResponse, error)
+	// Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job succeeds,
+	// the key recovers gradually. The request has no effect on a key that is not tripped.
+	ProbeLimitKey(ctx context.Context, in *ProbeLimitKeyRequest, opts ...grpc.CallOption) (*ProbeLimitKeyResponse, error)
+	// Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full capacity at
+	// once. The key keeps its own capacity and its pause.
+	ResetLimitKey(ctx context.Context, in *ResetLimitKeyRequest, opts ...grpc.CallOption) (*ResetLimitKeyResponse, error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
-	// rate limit.
+	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage or failures that still count
+	// for its rate limit or circuit breaker.
 	ListLimitKeys(ctx context.Context, in *ListLimitKeysRequest, opts ...grpc.CallOption) (*ListLimitKeysResponse, error)
 }
 
@@ -145,6 +153,26 @@ func (c *limitServiceClient) ResumeLimitKey(ctx context.Context, in *ResumeLimit
 	return out, nil
 }
 
+func (c *limitServiceClient) ProbeLimitKey(ctx context.Context, in *ProbeLimitKeyRequest, opts ...grpc.CallOption) (*ProbeLimitKeyResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ProbeLimitKeyResponse)
+	err := c.cc.Invoke(ctx, LimitService_ProbeLimitKey_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *limitServiceClient) ResetLimitKey(ctx context.Context, in *ResetLimitKeyRequest, opts ...grpc.CallOption) (*ResetLimitKeyResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResetLimitKeyResponse)
+	err := c.cc.Invoke(ctx, LimitService_ResetLimitKey_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *limitServiceClient) ListLimitKeys(ctx context.Context, in *ListLimitKeysRequest, opts ...grpc.CallOption) (*ListLimitKeysResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListLimitKeysResponse)
@@ -183,9 +211,15 @@ type LimitServiceServer interface {
 	// example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
 	// immediately.
 	ResumeLimitKey(context.Context, *ResumeLimitKeyRequest) (*ResumeLimitKeyResponse, error)
+	// Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job succeeds,
+	// the key recovers gradually. The request has no effect on a key that is not tripped.
+	ProbeLimitKey(context.Context, *ProbeLimitKeyRequest) (*ProbeLimitKeyResponse, error)
+	// Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full capacity at
+	// once. The key keeps its own capacity and its pause.
+	ResetLimitKey(context.Context, *ResetLimitKeyRequest) (*ResetLimitKeyResponse, error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
-	// rate limit.
+	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage or failures that still count
+	// for its rate limit or circuit breaker.
 	ListLimitKeys(context.Context, *ListLimitKeysRequest) (*ListLimitKeysResponse, error)
 	mustEmbedUnimplementedLimitServiceServer()
 }
@@ -217,6 +251,12 @@ func (UnimplementedLimitServiceServer) PauseLimitKey(context.Context, *PauseLimi
 }
 func (UnimplementedLimitServiceServer) ResumeLimitKey(context.Context, *ResumeLimitKeyRequest) (*ResumeLimitKeyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ResumeLimitKey not implemented")
+}
+func (UnimplementedLimitServiceServer) ProbeLimitKey(context.Context, *ProbeLimitKeyRequest) (*ProbeLimitKeyResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ProbeLimitKey not implemented")
+}
+func (UnimplementedLimitServiceServer) ResetLimitKey(context.Context, *ResetLimitKeyRequest) (*ResetLimitKeyResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResetLimitKey not implemented")
 }
 func (UnimplementedLimitServiceServer) ListLimitKeys(context.Context, *ListLimitKeysRequest) (*ListLimitKeysResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListLimitKeys not implemented")
@@ -368,6 +408,42 @@ func _LimitService_ResumeLimitKey_Handler(srv interface{}, ctx context.Context, 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _LimitService_ProbeLimitKey_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ProbeLimitKeyRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LimitServiceServer).ProbeLimitKey(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: LimitService_ProbeLimitKey_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LimitServiceServer).ProbeLimitKey(ctx, req.(*ProbeLimitKeyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _LimitService_ResetLimitKey_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResetLimitKeyRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LimitServiceServer).ResetLimitKey(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: LimitService_ResetLimitKey_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LimitServiceServer).ResetLimitKey(ctx, req.(*ResetLimitKeyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _LimitService_ListLimitKeys_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListLimitKeysRequest)
 	if err := dec(in); err != nil {
@@ -420,6 +496,14 @@ var LimitService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ResumeLimitKey",
 			Handler:    _LimitService_ResumeLimitKey_Handler,
+		},
+		{
+			MethodName: "ProbeLimitKey",
+			Handler:    _LimitService_ProbeLimitKey_Handler,
+		},
+		{
+			MethodName: "ResetLimitKey",
+			Handler:    _LimitService_ResetLimitKey_Handler,
 		},
 		{
 			MethodName: "ListLimitKeys",

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/limit.proto.
  */
 export const file_corvo_v1_limit: GenFile = /*@__PURE__*/
-  fileDesc("ChRjb3J2by92MS9saW1pdC5wcm90bxIIY29ydm8udjEi3gIKBUxpbWl0EhQKBG5hbWUYASABKAlCBoq1GAIYARIWCgZxdWV1ZXMYAiADKAlCBoq1GAIYARITCgtjb25jdXJyZW5jeRgDIAEoDRIMCgRyYXRlGAQgASgNEhsKCXBlcmlvZF9tcxgFIAEoA0IIirUYBDICbXMSDQoFYnVyc3QYBiABKA0SGgoKdW5pdHNfdXNlZBgHIAEoA0IGirUYAhgBEhcKB3BlbmRpbmcYCCABKANCBoq1GAIYARIZCglvcGVuX2tleXMYCSABKANCBoq1GAIYARIZCglmdWxsX2tleXMYCiABKANCBoq1GAIYARIbCgtwYXVzZWRfa2V5cxgLIAEoA0IGirUYAhgBEhYKBnN0YXJ0cxgMIAEoA0IGirUYAhgBEhQKDGJ1cnN0X2lzX3NldBgNIAEoCBIQCghwYXR0ZXJucxgOIAMoCRIQCgd2ZXJzaW9uGJMCIAEoCSKQAwoITGltaXRLZXkSEwoDa2V5GAEgASgJQgaKtRgCGAESLgoFc3RhdGUYAiABKA4yFy5jb3J2by52MS5MaW1pdEtleVN0YXRlQgaKtRgCGAESEwoLY29uY3VycmVuY3kYAyABKA0SDAoEcmF0ZRgEIAEoDRIbCglwZXJpb2RfbXMYBSABKANCCIq1GAQyAm1zEg0KBWJ1cnN0GAYgASgNEhIKCm92ZXJyaWRkZW4YByABKAgSGgoKdW5pdHNfdXNlZBgIIAEoA0IGirUYAhgBEhcKB3BlbmRpbmcYCSABKANCBoq1GAIYARIsCghvcGVuc19hdBgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJgoHaG9sZGVycxgLIAMoCzIVLmNvcnZvLnYxLkxpbWl0SG9sZGVyEiQKA293bhgMIAEoCzIXLmNvcnZvLnYxLkxpbWl0T3ZlcnJpZGUSEAoHdmVyc2lvbhiTAiABKAkSGQoIcGF1c2VfaWQYsQIgASgJQgaKtRgCQAEigQEKDUxpbWl0T3ZlcnJpZGUSGAoLY29uY3VycmVuY3kYASABKA1IAIgBARIRCgRyYXRlGAIgASgNSAGIAQESGwoJcGVyaW9kX21zGAMgASgDQgiKtRgEMgJtcxINCgVidXJzdBgEIAEoDUIOCgxfY29uY3VycmVuY3lCBwoFX3JhdGUiZQoLTGltaXRIb2xkZXISFgoGam9iX2lkGAEgASgJQgaKtRgCGAESFQoFcXVldWUYAiABKAlCBoq1GAIYARIRCgl3b3JrZXJfaWQYAyABKAkSFAoEY29zdBgEIAEoDUIGirUYAhgBIucDCg9QdXRMaW1pdFJlcXVlc3QSMwoEbmFtZRgBIAEoCUIlirUYIVgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKhIeCgZxdWV1ZXMYAiADKAlCDoq1GApoZKIBBVgBYP8BEiIKC2NvbmN1cnJlbmN5GAMgASgNQg2KtRgJeQAAAABlzc1BEhsKBHJhdGUYBCABKA1CDYq1GAl5AAAAAGXNzUESLQoJcGVyaW9kX21zGAUgASgDQhqKtRgWMgJtc3EAAAAAAAAAAHkAAAAAcJmUQRIcCgVidXJzdBgGIAEoDUINirUYCXkAAAAAZc3NQRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEpUBCghwYXR0ZXJucxgHIAMoCUKCAYq1GH5oGaIBeVgBYP8BkgEWW14sKl0qKFsqXVteLCpdKil7MSw1faoBWEEgcXVldWUgcGF0dGVybiBtdXN0IGNvbnRhaW4gMSB0byA1IHdpbGRjYXJkcyAoKikgYW5kIG5vIGNvbW1hLCBmb3IgZXhhbXBsZSB0aHVtYm5haWxzLioSJAoQZXhwZWN0ZWRfdmVyc2lvbhiTAiABKAlCCYq1GAVgQPgCAiIyChBQdXRMaW1pdFJlc3BvbnNlEh4KBWxpbWl0GAEgASgLMg8uY29ydm8udjEuTGltaXQiWgoPR2V0TGltaXRSZXF1ZXN0EjMKBG5hbWUYASABKAlCJYq1GCFYAWBAkgEaW0EtWmEtejAtOV1bQS1aYS16MC05Ll8tXSoSEgoJbWluX2luZGV4GL8BIAEoBCJOChBHZXRMaW1pdFJlc3BvbnNlEh4KBWxpbWl0GAEgASgLMg8uY29ydm8udjEuTGltaXQSGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIicKEUxpc3RMaW1pdHNSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiWQoSTGlzdExpbWl0c1Jlc3BvbnNlEicKBmxpbWl0cxgBIAMoCzIPLmNvcnZvLnYxLkxpbWl0QgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIoABChJEZWxldGVMaW1pdFJlcXVlc3QSNQoEbmFtZRgBIAEoCUInirUYI0AEWAFgQJIBGltBLVphLXowLTldW0EtWmEtejAtOS5fLV0qEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiFQoTRGVsZXRlTGltaXRSZXNwb25zZSLtAgoSU2V0TGltaXRLZXlSZXF1ZXN0EjUKBG5hbWUYASABKAlCJ4q1GCNABFgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKhIUCgNrZXkYAiABKAlCB4q1GANg/wESJwoLY29uY3VycmVuY3kYAyABKA1CDYq1GAl5AAAAAGXNzUFIAIgBARIgCgRyYXRlGAQgASgNQg2KtRgJeQAAAABlzc1BSAGIAQESLQoJcGVyaW9kX21zGAUgASgDQhqKtRgWMgJtc3EAAAAAAAAAAHkAAAAAcJmUQRIcCgVidXJzdBgGIAEoDUINirUYCXkAAAAAZc3NQRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEiQKEGV4cGVjdGVkX3ZlcnNpb24YkwIgASgJQgmKtRgFYED4AgJCDgoMX2NvbmN1cnJlbmN5QgcKBV9yYXRlIjYKE1NldExpbWl0S2V5UmVzcG9uc2USHwoDa2V5GAEgASgLMhIuY29ydm8udjEuTGltaXRLZXkiyQEKFFBhdXNlTGltaXRLZXlSZXF1ZXN0EjUKBG5hbWUYASABKAlCJ4q1GCNABFgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKhIUCgNrZXkYAiABKAlCB4q1GANg/wESLwoLZHVyYXRpb25fbXMYAyABKANCGoq1GBYyAm1zcQAAAAAAAAAAeQAAACBecx1CEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiOAoVUGF1c2VMaW1pdEtleVJlc3BvbnNlEh8KA2tleRgBIAEoCzISLmNvcnZvLnYxLkxpbWl0S2V5IrkBChVSZXN1bWVMaW1pdEtleVJlcXVlc3QSNQoEbmFtZRgBIAEoCUInirUYI0AEWAFgQJIBGltBLVphLXowLTldW0EtWmEtejAtOS5fLV0qEhQKA2tleRgCIAEoCUIHirUYA2D/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEh4KCHBhdXNlX2lkGLECIAEoCUILirUYB0ABYED4AgIiOQoWUmVzdW1lTGltaXRLZXlSZXNwb25zZRIfCgNrZXkYASABKAsyEi5jb3J2by52MS5MaW1pdEtleSKpAQoUTGlzdExpbWl0S2V5c1JlcXVlc3QSMwoEbmFtZRgBIAEoCUIlirUYIVgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKhIZCgNrZXkYAiABKAlCB4q1GANg/wFIAIgBARIlCgVsaW1pdBgDIAEoBUIWirUYEnEAAAAAAAAAAHkAAAAAAECPQBISCgltaW5faW5kZXgYvwEgASgEQgYKBF9rZXkibgoVTGlzdExpbWl0S2V5c1Jlc3BvbnNlEigKBGtleXMYASADKAsyEi5jb3J2by52MS5MaW1pdEtleUIGirUYAhgBEg8KB3NhbXBsZWQYAiABKAgSGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABKqIBCg1MaW1pdEtleVN0YXRlEh8KG0xJTUlUX0tFWV9TVEFURV9VTlNQRUNJRklFRBAAEhgKFExJTUlUX0tFWV9TVEFURV9PUEVOEAESGAoUTElNSVRfS0VZX1NUQVRFX0ZVTEwQAhIgChxMSU1JVF9LRVlfU1RBVEVfUkFURV9MSU1JVEVEEAMSGgoWTElNSVRfS0VZX1NUQVRFX1BBVVNFRBAEMqcKCgxMaW1pdFNlcnZpY2USngEKCFB1dExpbWl0EhkuY29ydm8udjEuUHV0TGltaXRSZXF1ZXN0GhouY29ydm8udjEuUHV0TGltaXRSZXNwb25zZSJbkrUYDTILTElNSVRfRVJST1KitRgZCgZsaW1pdHMSCWNvbmZpZ3VyZRgGIAJAAaq1GAIIZILT5JMCIToBKmIFbGltaXQaFS9hcGkvdjEvbGltaXRzL3tuYW1lfRKTAQoIR2V0TGltaXQSGS5jb3J2by52MS5HZXRMaW1pdFJlcXVlc3QaGi5jb3J2by52MS5HZXRMaW1pdFJlc3BvbnNlIlCQAgGStRgNMgtMSU1JVF9FUlJPUqK1GBQKBmxpbWl0cxIEcmVhZBgDIARAAYLT5JMCHmIFbGltaXQSFS9hcGkvdjEvbGltaXRzL3tuYW1lfRKLAQoKTGlzdExpbWl0cxIbLmNvcnZvLnYxLkxpc3RMaW1pdHNSZXF1ZXN0GhwuY29ydm8udjEuTGlzdExpbWl0c1Jlc3BvbnNlIkKQAgGStRgNMgtMSU1JVF9FUlJPUqK1GBQKBmxpbWl0cxIEcmVhZBgDIARAAYLT5JMCEBIOL2FwaS92MS9saW1pdHMSnAEKC0RlbGV0ZUxpbWl0EhwuY29ydm8udjEuRGVsZXRlTGltaXRSZXF1ZXN0Gh0uY29ydm8udjEuRGVsZXRlTGltaXRSZXNwb25zZSJQkrUYESoCb2syC0xJTUlUX0VSUk9SorUYFAoGbGltaXRzEgZkZWxldGUYBiACqrUYAghlgtPkkwIXKhUvYXBpL3YxL2xpbWl0cy97bmFtZX0SqgEKC1NldExpbWl0S2V5EhwuY29ydm8udjEuU2V0TGltaXRLZXlSZXF1ZXN0Gh0uY29ydm8udjEuU2V0TGltaXRLZXlSZXNwb25zZSJekrUYDTILTElNSVRfRVJST1KitRgZCgZsaW1pdHMSCWNvbmZpZ3VyZRgGIAJAAaq1GAIIZoLT5JMCJDoBKmIDa2V5IhovYXBpL3YxL2xpbWl0cy97bmFtZX0va2V5cxKtAQoNUGF1c2VMaW1pdEtleRIeLmNvcnZvLnYxLlBhdXNlTGltaXRLZXlSZXF1ZXN0Gh8uY29ydm8udjEuUGF1c2VMaW1pdEtleVJlc3BvbnNlIluStRgPMgtMSU1JVF9FUlJPUkABorUYEwoGbGltaXRzEgVwYXVzZRgGIAKqtRgCCGeC0+STAiU6ASpiA2tleSIbL2FwaS92MS9saW1pdHMve25hbWV9L3BhdXNlErIBCg5SZXN1bWVMaW1pdEtleRIfLmNvcnZvLnYxLlJlc3VtZUxpbWl0S2V5UmVxdWVzdBogLmNvcnZvLnYxLlJlc3VtZUxpbWl0S2V5UmVzcG9uc2UiXZK1GA8yC0xJTUlUX0VSUk9SQAGitRgUCgZsaW1pdHMSBnJlc3VtZRgGIAKqtRgCCGiC0+STAiY6ASpiA2tleSIcL2FwaS92MS9saW1pdHMve25hbWV9L3Jlc3VtZRKgAQoNTGlzdExpbWl0S2V5cxIeLmNvcnZvLnYxLkxpc3RMaW1pdEtleXNSZXF1ZXN0Gh8uY29ydm8udjEuTGlzdExpbWl0S2V5c1Jlc3BvbnNlIk6QAgGStRgNMgtMSU1JVF9FUlJPUqK1GBQKBmxpbWl0cxIEcmVhZBgDIARAAYLT5JMCHBIaL2FwaS92MS9saW1pdHMve25hbWV9L2tleXNCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChRjb3J2by92MS9saW1pdC5wcm90bxIIY29ydm8udjEixQMKBUxpbWl0EhQKBG5hbWUYASABKAlCBoq1GAIYARIWCgZxdWV1ZXMYAiADKAlCBoq1GAIYARITCgtjb25jdXJyZW5jeRgDIAEoDRIMCgRyYXRlGAQgASgNEhsKCXBlcmlvZF9tcxgFIAEoA0IIirUYBDICbXMSDQoFYnVyc3QYBiABKA0SGgoKdW5pdHNfdXNlZBgHIAEoA0IGirUYAhgBEhcKB3BlbmRpbmcYCCABKANCBoq1GAIYARIZCglvcGVuX2tleXMYCSABKANCBoq1GAIYARIZCglmdWxsX2tleXMYCiABKANCBoq1GAIYARIbCgtwYXVzZWRfa2V5cxgLIAEoA0IGirUYAhgBEhYKBnN0YXJ0cxgMIAEoA0IGirUYAhgBEhQKDGJ1cnN0X2lzX3NldBgNIAEoCBIQCghwYXR0ZXJucxgOIAMoCRIPCgdicmVha2VyGA8gASgIEhgKEGJyZWFrZXJfZmFpbHVyZXMYECABKA0SJAoSYnJlYWtlcl9naXZlX3VwX21zGBEgASgDQgiKtRgEMgJtcxIUCgx0cmlwcGVkX2tleXMYEiABKAMSEAoHdmVyc2lvbhiTAiABKAkiugMKCExpbWl0S2V5EhMKA2tleRgBIAEoCUIGirUYAhgBEi4KBXN0YXRlGAIgASgOMhcuY29ydm8udjEuTGltaXRLZXlTdGF0ZUIGirUYAhgBEhMKC2NvbmN1cnJlbmN5GAMgASgNEgwKBHJhdGUYBCABKA0SGwoJcGVyaW9kX21zGAUgASgDQgiKtRgEMgJtcxINCgVidXJzdBgGIAEoDRISCgpvdmVycmlkZGVuGAcgASgIEhoKCnVuaXRzX3VzZWQYCCABKANCBoq1GAIYARIXCgdwZW5kaW5nGAkgASgDQgaKtRgCGAESLAoIb3BlbnNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiYKB2hvbGRlcnMYCyADKAsyFS5jb3J2by52MS5MaW1pdEhvbGRlchIkCgNvd24YDCABKAsyFy5jb3J2by52MS5MaW1pdE92ZXJyaWRlEigKB2JyZWFrZXIYDSABKAsyFy5jb3J2by52MS5CcmVha2VyU3RhdHVzEhAKB3ZlcnNpb24YkwIgASgJEhkKCHBhdXNlX2lkGLECIAEoCUIGirUYAkABIuwBCg1CcmVha2VyU3RhdHVzEhAKCGZhaWx1cmVzGAEgASgNEi4KCnRyaXBwZWRfYXQYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBWVycm9yGAMgASgJEjEKDW5leHRfcHJvYmVfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBnByb2JlcxgFIAEoDRIvCgtnaXZlc191cF9hdBgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOcmVjb3ZlcnlfdW5pdHMYByABKAMigQEKDUxpbWl0T3ZlcnJpZGUSGAoLY29uY3VycmVuY3kYASABKA1IAIgBARIRCgRyYXRlGAIgASgNSAGIAQESGwoJcGVyaW9kX21zGAMgASgDQgiKtRgEMgJtcxINCgVidXJzdBgEIAEoDUIOCgxfY29uY3VycmVuY3lCBwoFX3JhdGUiZQoLTGltaXRIb2xkZXISFgoGam9iX2lkGAEgASgJQgaKtRgCGAESFQoFcXVldWUYAiABKAlCBoq1GAIYARIRCgl3b3JrZXJfaWQYAyABKAkSFAoEY29zdBgEIAEoDUIGirUYAhgBIugECg9QdXRMaW1pdFJlcXVlc3QSMwoEbmFtZRgBIAEoCUIlirUYIVgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKhIeCgZxdWV1ZXMYAiADKAlCDoq1GApoZKIBBVgBYP8BEiIKC2NvbmN1cnJlbmN5GAMgASgNQg2KtRgJeQAAAABlzc1BEhsKBHJhdGUYBCABKA1CDYq1GAl5AAAAAGXNzUESLQoJcGVyaW9kX21zGAUgASgDQhqKtRgWMgJtc3EAAAAAAAAAAHkAAAAAcJmUQRIcCgVidXJzdBgGIAEoDUINirUYCXkAAAAAZc3NQRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEpUBCghwYXR0ZXJucxgHIAMoCUKCAYq1GH5oGaIBeVgBYP8BkgEWW14sKl0qKFsqXVteLCpdKil7MSw1faoBWEEgcXVldWUgcGF0dGVybiBtdXN0IGNvbnRhaW4gMSB0byA1IHdpbGRjYXJkcyAoKikgYW5kIG5vIGNvbW1hLCBmb3IgZXhhbXBsZSB0aHVtYm5haWxzLioSGAoHYnJlYWtlchgIIAEoCEIHirUYA/gCAhIqChBicmVha2VyX2ZhaWx1cmVzGAkgASgNQhCKtRgMeQAAAACAhC5B+AICEjkKEmJyZWFrZXJfZ2l2ZV91cF9tcxgKIAEoA0IdirUYGTICbXNxAAAAAAAAAAB5AAAAIF5zHUL4AgISJAoQZXhwZWN0ZWRfdmVyc2lvbhiTAiABKAlCCYq1GAVgQPgCAiIyChBQdXRMaW1pdFJlc3BvbnNlEh4KBWxpbWl0GAEgASgLMg8uY29ydm8udjEuTGltaXQiWgoPR2V0TGltaXRSZXF1ZXN0EjMKBG5hbWUYASABKAlCJYq1GCFYAWBAkgEaW0EtWmEtejAtOV1bQS1aYS16MC05Ll8tXSoSEgoJbWluX2luZGV4GL8BIAEoBCJOChBHZXRMaW1pdFJlc3BvbnNlEh4KBWxpbWl0GAEgASgLMg8uY29ydm8udjEuTGltaXQSGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIicKEUxpc3RMaW1pdHNSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiWQoSTGlzdExpbWl0c1Jlc3BvbnNlEicKBmxpbWl0cxgBIAMoCzIPLmNvcnZvLnYxLkxpbWl0QgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIoABChJEZWxldGVMaW1pdFJlcXVlc3QSNQoEbmFtZRgBIAEoCUInirUYI0AEWAFgQJIBGltBLVphLXowLTldW0EtWmEtejAtOS5fLV0qEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiFQoTRGVsZXRlTGltaXRSZXNwb25zZSLtAgoSU2V0TGltaXRLZXlSZXF1ZXN0EjUKBG5hbWUYASABKAlCJ4q1GCNABFgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKhIUCgNrZXkYAiABKAlCB4q1GANg/wESJwoLY29uY3VycmVuY3kYAyABKA1CDYq1GAl5AAAAAGXNzUFIAIgBARIgCgRyYXRlGAQgASgNQg2KtRgJeQAAAABlzc1BSAGIAQESLQoJcGVyaW9kX21zGAUgASgDQhqKtRgWMgJtc3EAAAAAAAAAAHkAAAAAcJmUQRIcCgVidXJzdBgGIAEoDUINirUYCXkAAAAAZc3NQRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEiQKEGV4cGVjdGVkX3ZlcnNpb24YkwIgASgJQgmKtRgFYED4AgJCDgoMX2NvbmN1cnJlbmN5QgcKBV9yYXRlIjYKE1NldExpbWl0S2V5UmVzcG9uc2USHwoDa2V5GAEgASgLMhIuY29ydm8udjEuTGltaXRLZXkiyQEKFFBhdXNlTGltaXRLZXlSZXF1ZXN0EjUKBG5hbWUYASABKAlCJ4q1GCNABFgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKhIUCgNrZXkYAiABKAlCB4q1GANg/wESLwoLZHVyYXRpb25fbXMYAyABKANCGoq1GBYyAm1zcQAAAAAAAAAAeQAAACBecx1CEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiOAoVUGF1c2VMaW1pdEtleVJlc3BvbnNlEh8KA2tleRgBIAEoCzISLmNvcnZvLnYxLkxpbWl0S2V5IrkBChVSZXN1bWVMaW1pdEtleVJlcXVlc3QSNQoEbmFtZRgBIAEoCUInirUYI0AEWAFgQJIBGltBLVphLXowLTldW0EtWmEtejAtOS5fLV0qEhQKA2tleRgCIAEoCUIHirUYA2D/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEh4KCHBhdXNlX2lkGLECIAEoCUILirUYB0ABYED4AgIiOQoWUmVzdW1lTGltaXRLZXlSZXNwb25zZRIfCgNrZXkYASABKAsyEi5jb3J2by52MS5MaW1pdEtleSKYAQoUUHJvYmVMaW1pdEtleVJlcXVlc3QSNQoEbmFtZRgBIAEoCUInirUYI0AEWAFgQJIBGltBLVphLXowLTldW0EtWmEtejAtOS5fLV0qEhQKA2tleRgCIAEoCUIHirUYA2D/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIjgKFVByb2JlTGltaXRLZXlSZXNwb25zZRIfCgNrZXkYASABKAsyEi5jb3J2by52MS5MaW1pdEtleSKYAQoUUmVzZXRMaW1pdEtleVJlcXVlc3QSNQoEbmFtZRgBIAEoCUInirUYI0AEWAFgQJIBGltBLVphLXowLTldW0EtWmEtejAtOS5fLV0qEhQKA2tleRgCIAEoCUIHirUYA2D/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIjgKFVJlc2V0TGltaXRLZXlSZXNwb25zZRIfCgNrZXkYASABKAsyEi5jb3J2by52MS5MaW1pdEtleSKpAQoUTGlzdExpbWl0S2V5c1JlcXVlc3QSMwoEbmFtZRgBIAEoCUIlirUYIVgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKhIZCgNrZXkYAiABKAlCB4q1GANg/wFIAIgBARIlCgVsaW1pdBgDIAEoBUIWirUYEnEAAAAAAAAAAHkAAAAAAECPQBISCgltaW5faW5kZXgYvwEgASgEQgYKBF9rZXkibgoVTGlzdExpbWl0S2V5c1Jlc3BvbnNlEigKBGtleXMYASADKAsyEi5jb3J2by52MS5MaW1pdEtleUIGirUYAhgBEg8KB3NhbXBsZWQYAiABKAgSGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABKr8BCg1MaW1pdEtleVN0YXRlEh8KG0xJTUlUX0tFWV9TVEFURV9VTlNQRUNJRklFRBAAEhgKFExJTUlUX0tFWV9TVEFURV9PUEVOEAESGAoUTElNSVRfS0VZX1NUQVRFX0ZVTEwQAhIgChxMSU1JVF9LRVlfU1RBVEVfUkFURV9MSU1JVEVEEAMSGgoWTElNSVRfS0VZX1NUQVRFX1BBVVNFRBAEEhsKF0xJTUlUX0tFWV9TVEFURV9UUklQUEVEEAUyjw0KDExpbWl0U2VydmljZRKeAQoIUHV0TGltaXQSGS5jb3J2by52MS5QdXRMaW1pdFJlcXVlc3QaGi5jb3J2by52MS5QdXRMaW1pdFJlc3BvbnNlIluStRgNMgtMSU1JVF9FUlJPUqK1GBkKBmxpbWl0cxIJY29uZmlndXJlGAYgAkABqrUYAghkgtPkkwIhOgEqYgVsaW1pdBoVL2FwaS92MS9saW1pdHMve25hbWV9EpMBCghHZXRMaW1pdBIZLmNvcnZvLnYxLkdldExpbWl0UmVxdWVzdBoaLmNvcnZvLnYxLkdldExpbWl0UmVzcG9uc2UiUJACAZK1GA0yC0xJTUlUX0VSUk9SorUYFAoGbGltaXRzEgRyZWFkGAMgBEABgtPkkwIeYgVsaW1pdBIVL2FwaS92MS9saW1pdHMve25hbWV9EosBCgpMaXN0TGltaXRzEhsuY29ydm8udjEuTGlzdExpbWl0c1JlcXVlc3QaHC5jb3J2by52MS5MaXN0TGltaXRzUmVzcG9uc2UiQpACAZK1GA0yC0xJTUlUX0VSUk9SorUYFAoGbGltaXRzEgRyZWFkGAMgBEABgtPkkwIQEg4vYXBpL3YxL2xpbWl0cxKcAQoLRGVsZXRlTGltaXQSHC5jb3J2by52MS5EZWxldGVMaW1pdFJlcXVlc3QaHS5jb3J2by52MS5EZWxldGVMaW1pdFJlc3BvbnNlIlCStRgRKgJvazILTElNSVRfRVJST1KitRgUCgZsaW1pdHMSBmRlbGV0ZRgGIAKqtRgCCGWC0+STAhcqFS9hcGkvdjEvbGltaXRzL3tuYW1lfRKqAQoLU2V0TGltaXRLZXkSHC5jb3J2by52MS5TZXRMaW1pdEtleVJlcXVlc3QaHS5jb3J2by52MS5TZXRMaW1pdEtleVJlc3BvbnNlIl6StRgNMgtMSU1JVF9FUlJPUqK1GBkKBmxpbWl0cxIJY29uZmlndXJlGAYgAkABqrUYAghmgtPkkwIkOgEqYgNrZXkiGi9hcGkvdjEvbGltaXRzL3tuYW1lfS9rZXlzEq0BCg1QYXVzZUxpbWl0S2V5Eh4uY29ydm8udjEuUGF1c2VMaW1pdEtleVJlcXVlc3QaHy5jb3J2by52MS5QYXVzZUxpbWl0S2V5UmVzcG9uc2UiW5K1GA8yC0xJTUlUX0VSUk9SQAGitRgTCgZsaW1pdHMSBXBhdXNlGAYgAqq1GAIIZ4LT5JMCJToBKmIDa2V5IhsvYXBpL3YxL2xpbWl0cy97bmFtZX0vcGF1c2USsgEKDlJlc3VtZUxpbWl0S2V5Eh8uY29ydm8udjEuUmVzdW1lTGltaXRLZXlSZXF1ZXN0GiAuY29ydm8udjEuUmVzdW1lTGltaXRLZXlSZXNwb25zZSJdkrUYDzILTElNSVRfRVJST1JAAaK1GBQKBmxpbWl0cxIGcmVzdW1lGAYgAqq1GAIIaILT5JMCJjoBKmIDa2V5IhwvYXBpL3YxL2xpbWl0cy97bmFtZX0vcmVzdW1lErEBCg1Qcm9iZUxpbWl0S2V5Eh4uY29ydm8udjEuUHJvYmVMaW1pdEtleVJlcXVlc3QaHy5jb3J2by52MS5Qcm9iZUxpbWl0S2V5UmVzcG9uc2UiX5K1GA8yC0xJTUlUX0VSUk9SQAGitRgUCgZsaW1pdHMSBnJlc3VtZRgGIAKqtRgFCIwBKAKC0+STAiU6ASpiA2tleSIbL2FwaS92MS9saW1pdHMve25hbWV9L3Byb2JlErEBCg1SZXNldExpbWl0S2V5Eh4uY29ydm8udjEuUmVzZXRMaW1pdEtleVJlcXVlc3QaHy5jb3J2by52MS5SZXNldExpbWl0S2V5UmVzcG9uc2UiX5K1GA8yC0xJTUlUX0VSUk9SQAGitRgUCgZsaW1pdHMSBnJlc3VtZRgGIAKqtRgFCI0BKAKC0+STAiU6ASpiA2tleSIbL2FwaS92MS9saW1pdHMve25hbWV9L3Jlc2V0EqABCg1MaXN0TGltaXRLZXlzEh4uY29ydm8udjEuTGlzdExpbWl0S2V5c1JlcXVlc3QaHy5jb3J2by52MS5MaXN0TGltaXRLZXlzUmVzcG9uc2UiTpACAZK1GA0yC0xJTUlUX0VSUk9SorUYFAoGbGltaXRzEgRyZWFkGAMgBEABgtPkkwIcEhovYXBpL3YxL2xpbWl0cy97bmFtZX0va2V5c0IpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * A limit with its current usage. The limit applies to each key separately.
@@ -83,8 +83,8 @@ export type Limit = Message<"corvo.v1.Limit"> & {
   pending: bigint;
 
   /**
-   * The number of keys that are neither paused nor at their concurrency or rate limit. It counts only keys that
-   * `ListLimitKeys` can list, such as those with unfinished jobs.
+   * The number of keys that let jobs start. It counts only keys that `ListLimitKeys` can list, such as those with
+   * unfinished jobs.
    *
    * @generated from field: int64 open_keys = 9;
    */
@@ -124,6 +124,34 @@ export type Limit = Message<"corvo.v1.Limit"> & {
    * @generated from field: repeated string patterns = 14;
    */
   patterns: string[];
+
+  /**
+   * True if the limit has a circuit breaker.
+   *
+   * @generated from field: bool breaker = 15;
+   */
+  breaker: boolean;
+
+  /**
+   * How many jobs of a key must fail in a row to trip the circuit breaker.
+   *
+   * @generated from field: uint32 breaker_failures = 16;
+   */
+  breakerFailures: number;
+
+  /**
+   * How long a key can stay tripped before its failures use attempts again, in milliseconds.
+   *
+   * @generated from field: int64 breaker_give_up_ms = 17;
+   */
+  breakerGiveUpMs: bigint;
+
+  /**
+   * The number of keys that have tripped the circuit breaker, and are not paused.
+   *
+   * @generated from field: int64 tripped_keys = 18;
+   */
+  trippedKeys: bigint;
 
   /**
    * Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
@@ -212,7 +240,7 @@ export type LimitKey = Message<"corvo.v1.LimitKey"> & {
   pending: bigint;
 
   /**
-   * When the key lets jobs start again, if it is waiting for its rate limit or for a pause to expire.
+   * When the key lets jobs start again, if it is waiting for its rate limit, a pause or the next probe.
    *
    * @generated from field: google.protobuf.Timestamp opens_at = 10;
    */
@@ -231,6 +259,13 @@ export type LimitKey = Message<"corvo.v1.LimitKey"> & {
    * @generated from field: corvo.v1.LimitOverride own = 12;
    */
   own?: LimitOverride | undefined;
+
+  /**
+   * What the limit's circuit breaker knows about the key. It is not set while the key is healthy.
+   *
+   * @generated from field: corvo.v1.BreakerStatus breaker = 13;
+   */
+  breaker?: BreakerStatus | undefined;
 
   /**
    * Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
@@ -253,6 +288,70 @@ export type LimitKey = Message<"corvo.v1.LimitKey"> & {
  */
 export const LimitKeySchema: GenMessage<LimitKey> = /*@__PURE__*/
   messageDesc(file_corvo_v1_limit, 1);
+
+/**
+ * The circuit breaker's view of a key whose jobs have failed recently. Corvo forgets it after an hour in which the key
+ * has had no failure and no probe.
+ *
+ * @generated from message corvo.v1.BreakerStatus
+ */
+export type BreakerStatus = Message<"corvo.v1.BreakerStatus"> & {
+  /**
+   * How many jobs have failed for their first time since the key's latest success. The count stops when the key trips.
+   *
+   * @generated from field: uint32 failures = 1;
+   */
+  failures: number;
+
+  /**
+   * When the key tripped, if it is tripped now.
+   *
+   * @generated from field: google.protobuf.Timestamp tripped_at = 2;
+   */
+  trippedAt?: Timestamp | undefined;
+
+  /**
+   * The start of the latest error of a tripped key.
+   *
+   * @generated from field: string error = 3;
+   */
+  error: string;
+
+  /**
+   * When a tripped key lets its next job start. The time is in the past if no job or worker has been available since.
+   *
+   * @generated from field: google.protobuf.Timestamp next_probe_at = 4;
+   */
+  nextProbeAt?: Timestamp | undefined;
+
+  /**
+   * How many jobs have started since the key tripped.
+   *
+   * @generated from field: uint32 probes = 5;
+   */
+  probes: number;
+
+  /**
+   * When the failures of a tripped key begin to use attempts again.
+   *
+   * @generated from field: google.protobuf.Timestamp gives_up_at = 6;
+   */
+  givesUpAt?: Timestamp | undefined;
+
+  /**
+   * The units that the running jobs of a recovering key can use for now. It is 0 unless the key is recovering.
+   *
+   * @generated from field: int64 recovery_units = 7;
+   */
+  recoveryUnits: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.BreakerStatus.
+ * Use `create(BreakerStatusSchema)` to create a new message.
+ */
+export const BreakerStatusSchema: GenMessage<BreakerStatus> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_limit, 2);
 
 /**
  * The concurrency and rate settings that `SetLimitKey` has given to one key of a limit. The key takes all other values
@@ -295,7 +394,7 @@ export type LimitOverride = Message<"corvo.v1.LimitOverride"> & {
  * Use `create(LimitOverrideSchema)` to create a new message.
  */
 export const LimitOverrideSchema: GenMessage<LimitOverride> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 2);
+  messageDesc(file_corvo_v1_limit, 3);
 
 /**
  * A running job that counts against one key of a limit, such as one customer's key.
@@ -337,7 +436,7 @@ export type LimitHolder = Message<"corvo.v1.LimitHolder"> & {
  * Use `create(LimitHolderSchema)` to create a new message.
  */
 export const LimitHolderSchema: GenMessage<LimitHolder> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 3);
+  messageDesc(file_corvo_v1_limit, 4);
 
 /**
  * The parameters of `PutLimit`.
@@ -419,6 +518,30 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
   patterns: string[];
 
   /**
+   * Gives each key a circuit breaker, so that an outage uses up no attempts. A key trips when several of its jobs fail
+   * in a row. Its jobs then wait and their failures use no attempts, while one of them starts as a probe every 5 to 60
+   * seconds. When a probe succeeds, the others start gradually.
+   *
+   * @generated from field: bool breaker = 8;
+   */
+  breaker: boolean;
+
+  /**
+   * How many jobs of a key must fail in a row to trip the circuit breaker. Only the first failure of each job or step
+   * counts. The default is 5.
+   *
+   * @generated from field: uint32 breaker_failures = 9;
+   */
+  breakerFailures: number;
+
+  /**
+   * How long a key can stay tripped before its failures use attempts again, in milliseconds. The default is a day.
+   *
+   * @generated from field: int64 breaker_give_up_ms = 10;
+   */
+  breakerGiveUpMs: bigint;
+
+  /**
    * Saves the change only if the limit still has this `version`, and otherwise fails with `SETTING_CHANGED`. Use `none`
    * to require that it does not exist yet.
    *
@@ -432,7 +555,7 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
  * Use `create(PutLimitRequestSchema)` to create a new message.
  */
 export const PutLimitRequestSchema: GenMessage<PutLimitRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 4);
+  messageDesc(file_corvo_v1_limit, 5);
 
 /**
  * The result of `PutLimit`.
@@ -453,7 +576,7 @@ export type PutLimitResponse = Message<"corvo.v1.PutLimitResponse"> & {
  * Use `create(PutLimitResponseSchema)` to create a new message.
  */
 export const PutLimitResponseSchema: GenMessage<PutLimitResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 5);
+  messageDesc(file_corvo_v1_limit, 6);
 
 /**
  * The parameters of `GetLimit`.
@@ -483,7 +606,7 @@ export type GetLimitRequest = Message<"corvo.v1.GetLimitRequest"> & {
  * Use `create(GetLimitRequestSchema)` to create a new message.
  */
 export const GetLimitRequestSchema: GenMessage<GetLimitRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 6);
+  messageDesc(file_corvo_v1_limit, 7);
 
 /**
  * The result of `GetLimit`.
@@ -511,7 +634,7 @@ export type GetLimitResponse = Message<"corvo.v1.GetLimitResponse"> & {
  * Use `create(GetLimitResponseSchema)` to create a new message.
  */
 export const GetLimitResponseSchema: GenMessage<GetLimitResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 7);
+  messageDesc(file_corvo_v1_limit, 8);
 
 /**
  * The parameters of `ListLimits`.
@@ -534,7 +657,7 @@ export type ListLimitsRequest = Message<"corvo.v1.ListLimitsRequest"> & {
  * Use `create(ListLimitsRequestSchema)` to create a new message.
  */
 export const ListLimitsRequestSchema: GenMessage<ListLimitsRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 8);
+  messageDesc(file_corvo_v1_limit, 9);
 
 /**
  * The result of `ListLimits`.
@@ -562,7 +685,7 @@ export type ListLimitsResponse = Message<"corvo.v1.ListLimitsResponse"> & {
  * Use `create(ListLimitsResponseSchema)` to create a new message.
  */
 export const ListLimitsResponseSchema: GenMessage<ListLimitsResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 9);
+  messageDesc(file_corvo_v1_limit, 10);
 
 /**
  * The parameters of `DeleteLimit`.
@@ -599,7 +722,7 @@ export type DeleteLimitRequest = Message<"corvo.v1.DeleteLimitRequest"> & {
  * Use `create(DeleteLimitRequestSchema)` to create a new message.
  */
 export const DeleteLimitRequestSchema: GenMessage<DeleteLimitRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 10);
+  messageDesc(file_corvo_v1_limit, 11);
 
 /**
  * The result of `DeleteLimit`.
@@ -614,7 +737,7 @@ export type DeleteLimitResponse = Message<"corvo.v1.DeleteLimitResponse"> & {
  * Use `create(DeleteLimitResponseSchema)` to create a new message.
  */
 export const DeleteLimitResponseSchema: GenMessage<DeleteLimitResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 11);
+  messageDesc(file_corvo_v1_limit, 12);
 
 /**
  * The parameters of `SetLimitKey`.
@@ -694,7 +817,7 @@ export type SetLimitKeyRequest = Message<"corvo.v1.SetLimitKeyRequest"> & {
  * Use `create(SetLimitKeyRequestSchema)` to create a new message.
  */
 export const SetLimitKeyRequestSchema: GenMessage<SetLimitKeyRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 12);
+  messageDesc(file_corvo_v1_limit, 13);
 
 /**
  * The result of `SetLimitKey`.
@@ -715,7 +838,7 @@ export type SetLimitKeyResponse = Message<"corvo.v1.SetLimitKeyResponse"> & {
  * Use `create(SetLimitKeyResponseSchema)` to create a new message.
  */
 export const SetLimitKeyResponseSchema: GenMessage<SetLimitKeyResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 13);
+  messageDesc(file_corvo_v1_limit, 14);
 
 /**
  * The parameters of `PauseLimitKey`.
@@ -767,7 +890,7 @@ export type PauseLimitKeyRequest = Message<"corvo.v1.PauseLimitKeyRequest"> & {
  * Use `create(PauseLimitKeyRequestSchema)` to create a new message.
  */
 export const PauseLimitKeyRequestSchema: GenMessage<PauseLimitKeyRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 14);
+  messageDesc(file_corvo_v1_limit, 15);
 
 /**
  * The result of `PauseLimitKey`.
@@ -788,7 +911,7 @@ export type PauseLimitKeyResponse = Message<"corvo.v1.PauseLimitKeyResponse"> & 
  * Use `create(PauseLimitKeyResponseSchema)` to create a new message.
  */
 export const PauseLimitKeyResponseSchema: GenMessage<PauseLimitKeyResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 15);
+  messageDesc(file_corvo_v1_limit, 16);
 
 /**
  * The parameters of `ResumeLimitKey`.
@@ -840,7 +963,7 @@ export type ResumeLimitKeyRequest = Message<"corvo.v1.ResumeLimitKeyRequest"> & 
  * Use `create(ResumeLimitKeyRequestSchema)` to create a new message.
  */
 export const ResumeLimitKeyRequestSchema: GenMessage<ResumeLimitKeyRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 16);
+  messageDesc(file_corvo_v1_limit, 17);
 
 /**
  * The result of `ResumeLimitKey`.
@@ -861,7 +984,137 @@ export type ResumeLimitKeyResponse = Message<"corvo.v1.ResumeLimitKeyResponse"> 
  * Use `create(ResumeLimitKeyResponseSchema)` to create a new message.
  */
 export const ResumeLimitKeyResponseSchema: GenMessage<ResumeLimitKeyResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 17);
+  messageDesc(file_corvo_v1_limit, 18);
+
+/**
+ * The parameters of `ProbeLimitKey`.
+ *
+ * @generated from message corvo.v1.ProbeLimitKeyRequest
+ */
+export type ProbeLimitKeyRequest = Message<"corvo.v1.ProbeLimitKeyRequest"> & {
+  /**
+   * The name of the limit.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The key to probe. The empty key stands for the jobs that use the limit without a key.
+   *
+   * @generated from field: string key = 2;
+   */
+  key: string;
+
+  /**
+   * A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+   * get the original response and the request is not executed again.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
+
+  /**
+   * Checks the request without executing it. You get the error that the real request would return, or an empty response
+   * if it would succeed.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.ProbeLimitKeyRequest.
+ * Use `create(ProbeLimitKeyRequestSchema)` to create a new message.
+ */
+export const ProbeLimitKeyRequestSchema: GenMessage<ProbeLimitKeyRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_limit, 19);
+
+/**
+ * The result of `ProbeLimitKey`.
+ *
+ * @generated from message corvo.v1.ProbeLimitKeyResponse
+ */
+export type ProbeLimitKeyResponse = Message<"corvo.v1.ProbeLimitKeyResponse"> & {
+  /**
+   * The key's settings, state and usage after the change.
+   *
+   * @generated from field: corvo.v1.LimitKey key = 1;
+   */
+  key?: LimitKey | undefined;
+};
+
+/**
+ * Describes the message corvo.v1.ProbeLimitKeyResponse.
+ * Use `create(ProbeLimitKeyResponseSchema)` to create a new message.
+ */
+export const ProbeLimitKeyResponseSchema: GenMessage<ProbeLimitKeyResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_limit, 20);
+
+/**
+ * The parameters of `ResetLimitKey`.
+ *
+ * @generated from message corvo.v1.ResetLimitKeyRequest
+ */
+export type ResetLimitKeyRequest = Message<"corvo.v1.ResetLimitKeyRequest"> & {
+  /**
+   * The name of the limit.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The key to reset. The empty key stands for the jobs that use the limit without a key.
+   *
+   * @generated from field: string key = 2;
+   */
+  key: string;
+
+  /**
+   * A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+   * get the original response and the request is not executed again.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
+
+  /**
+   * Checks the request without executing it. You get the error that the real request would return, or an empty response
+   * if it would succeed.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.ResetLimitKeyRequest.
+ * Use `create(ResetLimitKeyRequestSchema)` to create a new message.
+ */
+export const ResetLimitKeyRequestSchema: GenMessage<ResetLimitKeyRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_limit, 21);
+
+/**
+ * The result of `ResetLimitKey`.
+ *
+ * @generated from message corvo.v1.ResetLimitKeyResponse
+ */
+export type ResetLimitKeyResponse = Message<"corvo.v1.ResetLimitKeyResponse"> & {
+  /**
+   * The key's settings, state and usage after the change.
+   *
+   * @generated from field: corvo.v1.LimitKey key = 1;
+   */
+  key?: LimitKey | undefined;
+};
+
+/**
+ * Describes the message corvo.v1.ResetLimitKeyResponse.
+ * Use `create(ResetLimitKeyResponseSchema)` to create a new message.
+ */
+export const ResetLimitKeyResponseSchema: GenMessage<ResetLimitKeyResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_limit, 22);
 
 /**
  * The parameters of `ListLimitKeys`.
@@ -905,7 +1158,7 @@ export type ListLimitKeysRequest = Message<"corvo.v1.ListLimitKeysRequest"> & {
  * Use `create(ListLimitKeysRequestSchema)` to create a new message.
  */
 export const ListLimitKeysRequestSchema: GenMessage<ListLimitKeysRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 18);
+  messageDesc(file_corvo_v1_limit, 23);
 
 /**
  * The result of `ListLimitKeys`.
@@ -941,7 +1194,7 @@ export type ListLimitKeysResponse = Message<"corvo.v1.ListLimitKeysResponse"> & 
  * Use `create(ListLimitKeysResponseSchema)` to create a new message.
  */
 export const ListLimitKeysResponseSchema: GenMessage<ListLimitKeysResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_limit, 19);
+  messageDesc(file_corvo_v1_limit, 24);
 
 /**
  * Whether a limit currently allows the jobs with a given key, such as a customer ID, to start. REST returns the values
@@ -985,6 +1238,13 @@ export enum LimitKeyState {
    * @generated from enum value: LIMIT_KEY_STATE_PAUSED = 4;
    */
   PAUSED = 4,
+
+  /**
+   * The key's jobs keep failing, so the limit's circuit breaker lets only one start from time to time, as a probe.
+   *
+   * @generated from enum value: LIMIT_KEY_STATE_TRIPPED = 5;
+   */
+  TRIPPED = 5,
 }
 
 /**
@@ -1078,9 +1338,31 @@ export const LimitService: GenService<{
     output: typeof ResumeLimitKeyResponseSchema;
   },
   /**
+   * Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job succeeds,
+   * the key recovers gradually. The request has no effect on a key that is not tripped.
+   *
+   * @generated from rpc corvo.v1.LimitService.ProbeLimitKey
+   */
+  probeLimitKey: {
+    methodKind: "unary";
+    input: typeof ProbeLimitKeyRequestSchema;
+    output: typeof ProbeLimitKeyResponseSchema;
+  },
+  /**
+   * Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full capacity at
+   * once. The key keeps its own capacity and its pause.
+   *
+   * @generated from rpc corvo.v1.LimitService.ResetLimitKey
+   */
+  resetLimitKey: {
+    methodKind: "unary";
+    input: typeof ResetLimitKeyRequestSchema;
+    output: typeof ResetLimitKeyResponseSchema;
+  },
+  /**
    * Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-   * has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
-   * rate limit.
+   * has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage or failures that still count
+   * for its rate limit or circuit breaker.
    *
    * @generated from rpc corvo.v1.LimitService.ListLimitKeys
    */

@@ -64,6 +64,10 @@ export interface QueueScheduler extends QueueGate {
   cleared(kept: readonly number[]): void;
   /** Returns a number that is higher for the later jobs of `schedulerList`. */
   arrivalOf(row: number): number;
+  /** An active job is about to complete, or one of its steps that had failed. */
+  succeeded(row: number): void;
+  /** An active job or one of its steps is about to fail. Returns true if an outage excuses the failure. */
+  failed(row: number, error: Uint8Array, isFirstFailure: boolean): boolean;
 }
 
 /** The job flag that hands a pending job over to its queue's scheduler. The queue must have one by then. */

@@ -88,7 +88,13 @@ export class DryRun {
       const spent = Math.ceil(debtOf(flow, key, capacity, this.nowMs) / periodMs) + (this.charged.get(key) ?? 0);
       free = Math.min(free, burst - spent);
     }
-    return Math.max(0, free);
+    return Math.max(0, Math.min(free, this.probesLeft(key)));
+  }
+
+  /** A tripped key that is open closes again after one job. */
+  private probesLeft(key: number): number {
+    if (!this.flow.limitOf(key).breakerOf(key)?.isTripped) return Infinity;
+    return this.taken.get(key) ? 0 : 1;
   }
 
   private visit(scheduled: Scheduled, node: number): void {
@@ -127,7 +133,7 @@ export class DryRun {
     const taken = this.taken.get(key) ?? 0;
     const debt = debtOf(flow, key, capacity, this.nowMs) + (this.charged.get(key) ?? 0) * capacity.periodMs;
     const hasUnit = this.isResumed || msUntilUnit(capacity, debt) === 0;
-    return hasUnit && hasRoom(capacity, flow.keys.unitsUsed.get(key) + taken, cost);
+    return hasUnit && this.probesLeft(key) > 0 && hasRoom(capacity, flow.keys.unitsUsed.get(key) + taken, cost);
   }
 }
 

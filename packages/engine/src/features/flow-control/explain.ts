@@ -4,11 +4,12 @@ import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { LimitKeyState } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { quoted } from "@corvo/protocol";
 import { type ExplainSubject, formatTime, type Reason, ReasonCode, runningTimes } from "../../core/reasons.js";
+import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { resumesAttempt, schedulerFlag, schedulerList } from "../../core/tables/queues.js";
 import { none } from "./columns.js";
 import { capacityOf } from "./keys.js";
-import { holdersOf, opensAtMs, pauseIdOfKey } from "./limits.js";
+import { holdersOf, isInScope, opensAtMs, pauseIdOfKey } from "./limits.js";
 import { fits, schedulerOf } from "./scheduler.js";
 import { flowOf, unitsMax } from "./state.js";
 import { isOpenFor } from "./tables.js";
@@ -59,7 +60,9 @@ function describeClosedKey(
 ): Reason {
   const flow = flowOf(s);
   const { keys, uses } = flow;
-  const { name, namespace } = flow.limitOf(row);
+  const limit = flow.limitOf(row);
+  const { name, namespace } = limit;
+  const breaker = limit.breakerOf(row);
   const key = keys.name(row);
   const { concurrency, rate, periodMs } = capacityOf(flow, row);
   const untilMs = opensAtMs(flow, row, nowMs);
@@ -81,6 +84,17 @@ function describeClosedKey(
     const remedy = { action: RemedyAction.RESUME_LIMIT, ...target, pauseId: pauseIdOfKey(flow, row) };
     return { ...reason, message, detail: "paused", remedy };
   }
+  if (breaker !== undefined && keys.state.get(row) === LimitKeyState.TRIPPED) {
+    // The error can be that of a job in any of the limit's queues.
+    const error = isInScope(tenant, limit) ? ` The latest error was ${JSON.stringify(textOf(breaker.bytes))}.` : "";
+    return {
+      ...reason,
+      message: `The circuit breaker of limit ${name} has been tripped${forKey} since ${formatTime(breaker.trippedMs)}.${error} The next probe starts at ${formatTime(untilMs!)}.`,
+      atMs: breaker.trippedMs,
+      detail: "tripped",
+      remedy: { action: RemedyAction.PROBE_LIMIT, ...target },
+    };
+  }
   if (keys.state.get(row) === LimitKeyState.RATE_LIMITED && !isResumed)
     return {
       ...reason,
@@ -91,6 +105,15 @@ function describeClosedKey(
       remedy: { action: RemedyAction.SET_LIMIT_RATE, ...target, value: Math.min(2 * rate, unitsMax) },
     };
   const used = keys.unitsUsed.get(row);
+  if (breaker?.recoveryUnits === concurrency)
+    return {
+      ...reason,
+      message: `Limit ${name} is recovering from an outage${forKey}, and allows ${concurrency} at a time for now. Each job that succeeds raises that.`,
+      detail: "recovering",
+      limit: concurrency,
+      current: used,
+      remedy: { action: RemedyAction.RESET_LIMIT, ...target },
+    };
   const savingFor = keys.savingFor.get(row);
   let more = "";
   if (cost > 1 && !hasRoom) more = ` This job needs ${cost}.`;

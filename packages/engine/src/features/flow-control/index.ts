@@ -8,6 +8,7 @@ import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { defineFeature, onTimer } from "../../core/feature.js";
 import { schedulerFlag } from "../../core/tables/queues.js";
+import { forgetBreaker, shiftBreakerTimes } from "./breaker.js";
 import { explainJob, explainPosition, explainQueue } from "./explain.js";
 import {
   forgetGroupsOf,
@@ -31,20 +32,20 @@ import {
   removeTicket,
 } from "./jobs.js";
 import { applyChanges, fireKeyTimers, shiftKeyTimes } from "./keys.js";
-import { limitCommands, limitMetrics, limitQueries } from "./limits.js";
+import { limitCommands, limitMetrics, limitQueries, trippedLimits } from "./limits.js";
 import { dropOtherShards, rebuild } from "./restore.js";
 import { keepUnits, returnUnits } from "./revoked-leases.js";
 import { Scheduler, schedulerOf } from "./scheduler.js";
 import { bindListedQueues, bindNewQueue, unbindDeletedQueue } from "./shared-keys.js";
 import { flowOf } from "./state.js";
-import { deletedQueueTable, keyTimerTable, limitTable, pagedTables } from "./tables.js";
+import { breakerTable, deletedQueueTable, keyTimerTable, limitTable, pagedTables } from "./tables.js";
 
 export const flowControl = defineFeature({
-  tables: [limitTable, keyTimerTable, deletedQueueTable],
+  tables: [limitTable, keyTimerTable, deletedQueueTable, breakerTable],
   pagedTables: Object.values(pagedTables),
   commands: [...limitCommands, ...schedulingCommands],
   rpcQueries: [...limitQueries, ...schedulingQueries],
-  queries: { limitMetrics, queueDemand },
+  queries: { limitMetrics, queueDemand, trippedLimits },
   properties: {
     /** The number of rows in each table, and how many nodes of the tree this process has updated. */
     flowMetrics(s) {
@@ -63,6 +64,7 @@ export const flowControl = defineFeature({
     onTimer(keyTimerTable, (s) => fireKeyTimers(flowOf(s))),
     onTimer(limitTable, (s, row) => applyChanges(flowOf(s), flowOf(s).limits.get(row.serial)!)),
     onTimer(deletedQueueTable, removeWeights),
+    onTimer(breakerTable, forgetBreaker),
   ],
   jobOptions: [EnqueueRequestSchema.field.flow],
   jobFlags: [schedulerFlag],
@@ -97,7 +99,10 @@ export const flowControl = defineFeature({
       settings.maxGroupDepth = schedulerOf(queue)?.groupDepthMax ?? 0;
       settings.ageingMs = schedulerOf(queue)?.ageingMs ?? 0;
     },
-    clockStepped: (s, ms) => shiftKeyTimes(flowOf(s), ms),
+    clockStepped(s, ms) {
+      shiftKeyTimes(flowOf(s), ms);
+      shiftBreakerTimes(s, ms);
+    },
     restoreGate: Scheduler.restore,
     restored: rebuild,
     afterSplit: dropOtherShards,

@@ -14,7 +14,7 @@ import { keyOfUnits } from "./revoked-leases.js";
 import { schedulerOf } from "./scheduler.js";
 import { checkSharedKey } from "./shared-keys.js";
 import { type FlowState, flowOf } from "./state.js";
-import { deletedQueueTable, isKeyNode, type NamedTable, NodeKind } from "./tables.js";
+import { breakerTable, deletedQueueTable, isKeyNode, type NamedTable, NodeKind } from "./tables.js";
 
 /** What the jobs of one key or group add up to. */
 class Totals {
@@ -106,6 +106,7 @@ function checkKeys(flow: FlowState, totals: Map<number, Totals>): void {
   checkNamed(keys, totals);
   let timers = 0;
   let checked = 0;
+  let breakers = 0;
   for (const limit of flow.limits.values()) {
     const sums = new Totals();
     totalsOf(totals, limit.sharedKey).unitsUsed += checkSharedKey(flow, limit);
@@ -118,7 +119,7 @@ function checkKeys(flow: FlowState, totals: Map<number, Totals>): void {
       const hasTimer = keys.timerMs.get(key) !== 0;
       const isKept = key === limit.sharedKey || hasOwnCapacity(flow, key) || keys.pausedUntilMs.get(key) !== 0;
       ensure(
-        jobs + unitsUsed > 0 || isKept || (keys.debt.get(key) > 0 && hasTimer),
+        jobs + unitsUsed > 0 || isKept || limit.breakers.has(key) || (keys.debt.get(key) > 0 && hasTimer),
         `${what} is unused, but still exists`,
       );
       const savingFor = keys.savingFor.get(key);
@@ -130,6 +131,7 @@ function checkKeys(flow: FlowState, totals: Map<number, Totals>): void {
       sums.unitsUsed += unitsUsed;
       keysByState[keys.state.get(key)]++;
       timers += Number(hasTimer);
+      breakers += Number(limit.breakerOf(key)?.key === keys.name(key));
       checked++;
     }
     ensure(
@@ -140,6 +142,7 @@ function checkKeys(flow: FlowState, totals: Map<number, Totals>): void {
     ensure(!limit.row.isDeleted || limit.row.dueMs !== 0, `the deleted limit ${limit.name} will never be removed`);
   }
   ensure(checked === keys.rows.used, "a key has no limit");
+  ensure(breakers === breakerTable.count(flow.s), "a breaker has no key");
   flow.timers.check("keys", (key) => keys.timerMs.get(key));
   ensure(flow.timers.size === timers, "a key's timer is not in the heap");
   ensure((flow.timerRow?.dueMs || Infinity) === flow.timers.nextMs, "no tick is planned for the next key");
@@ -155,6 +158,11 @@ function checkKeyState(flow: FlowState, key: number, what: string): void {
   const lacksUnit = msUntilUnit(capacity, debtOf(flow, key, capacity, s.logTimeMs)) > 0;
   const state = keys.state.get(key);
   ensure(isPaused === (state === LimitKeyState.PAUSED), `${what} disagrees with its pause`);
+  const breaker = flow.limitOf(key).breakerOf(key);
+  const isBetweenProbes = breaker?.isTripped && breaker.probeMs > s.logTimeMs;
+  ensure(isPaused || !isBetweenProbes || state === LimitKeyState.TRIPPED, `${what} would probe too early`);
+  if (state === LimitKeyState.TRIPPED)
+    return ensure(breaker?.isTripped === true && keys.timerMs.get(key) === breaker.probeMs, `${what} will never probe`);
   ensure(isPaused || isFull === (state === LimitKeyState.FULL), `${what} disagrees with its concurrency`);
   ensure(state !== LimitKeyState.OPEN || !lacksUnit, `${what} is open without a unit`);
   ensure(state !== LimitKeyState.RATE_LIMITED || keys.timerMs.get(key) !== 0, `${what} will never open`);

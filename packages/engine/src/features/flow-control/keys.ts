@@ -1,5 +1,5 @@
-// The state of one key of a limit: its concurrency, its token bucket and its pause. Whatever changes a key calls
-// `refreshKey` afterwards, which opens, closes or removes the key and sets its timer.
+// The state of one key of a limit: its concurrency, its token bucket, its pause and its breaker. Whatever changes a key
+// calls `refreshKey` afterwards, which opens, closes or removes the key and sets its timer.
 
 import { LimitKeyState } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { isWorkSpent } from "../../core/command.js";
@@ -39,8 +39,16 @@ export function settingsOfKey(flow: FlowState, key: number): number {
   return hasOwnCapacity(flow, key) || flow.keys.isPausedByOperator.get(key) === 1 ? 1 : 0;
 }
 
-/** Returns the capacity of a key: its own values, and those of its limit for the rest. */
+/** Returns the capacity that a key has now, which is lower while it recovers from an outage. */
 export function capacityOf(flow: FlowState, key: number, limit = flow.limitOf(key)): Capacity {
+  const capacity = fullCapacityOf(flow, key, limit);
+  const recoveryUnits = limit.breakerOf(key)?.recoveryUnits ?? 0;
+  if (recoveryUnits === 0) return capacity;
+  return { ...capacity, concurrency: Math.min(recoveryUnits, capacity.concurrency || Infinity) };
+}
+
+/** Returns the capacity that a key was given: its own values, and those of its limit for the rest. */
+export function fullCapacityOf(flow: FlowState, key: number, limit = flow.limitOf(key)): Capacity {
   if (!hasOwnCapacity(flow, key)) return limit.capacity;
   const { keys } = flow;
   const { settings } = limit;
@@ -129,11 +137,13 @@ export function refreshKey(flow: FlowState, key: number, units = 0): void {
   const { s, keys, uses } = flow;
   const nowMs = s.logTimeMs;
   const limit = flow.limitOf(key);
-  const capacity = capacityOf(flow, key, limit);
   if (keys.version.get(key) !== limit.version) {
     keys.version.set(key, limit.version);
     keys.moveToEnd(key); // This keeps the outdated keys at the start of the list, where `applyChanges` finds them.
+    if (limit.breakerOptions === undefined) removeBreaker(limit, key);
   }
+  const capacity = capacityOf(flow, key, limit);
+  const breaker = limit.breakerOf(key);
 
   const owed = debtOf(flow, key, capacity, nowMs) + units * capacity.periodMs;
   const debt = Math.max(0, Math.min(owed, debtLasting(capacity, blockedMsMax)));
@@ -145,7 +155,7 @@ export function refreshKey(flow: FlowState, key: number, units = 0): void {
   if (!isFull && savingFor !== none) keys.savingFor.set(key, none);
   const waitMs = msUntilUnit(capacity, debt);
   const hasUsers = keys.jobs.get(key) > 0 || keys.unitsUsed.get(key) > 0;
-  const isUnused = !hasUsers && !hasOwnCapacity(flow, key) && key !== limit.sharedKey;
+  const isUnused = !hasUsers && !hasOwnCapacity(flow, key) && key !== limit.sharedKey && breaker === undefined;
   if (isUnused && debt === 0 && pausedUntilMs === 0) return removeKey(flow, key);
 
   let state = isFull ? LimitKeyState.FULL : LimitKeyState.OPEN;
@@ -153,6 +163,9 @@ export function refreshKey(flow: FlowState, key: number, units = 0): void {
   if (pausedUntilMs !== 0) {
     state = LimitKeyState.PAUSED;
     if (pausedUntilMs !== Infinity) timerMs = pausedUntilMs;
+  } else if (breaker?.isTripped && breaker.probeMs > nowMs) {
+    state = LimitKeyState.TRIPPED;
+    timerMs = breaker.probeMs;
   } else if (waitMs > 0 && !isFull) {
     state = LimitKeyState.RATE_LIMITED;
     timerMs = nowMs + waitMs;
@@ -179,7 +192,14 @@ function removeKey(flow: FlowState, key: number): void {
   s.hash.mix(Hashed.pagedTable, keys.serial.get(key), 0);
   flow.limitOf(key).keysByState[keys.state.get(key)]--;
   flow.countSettings(keys.rows.namespace(key), -settingsOfKey(flow, key));
+  removeBreaker(flow.limitOf(key), key);
   keys.remove(key);
+}
+
+/** Forgets a key's failures. Call `refreshKey` afterwards. */
+export function removeBreaker(limit: Limit, key: number): void {
+  limit.breakerOf(key)?.remove();
+  limit.breakers.delete(key);
 }
 
 /** Sets or removes a key's pause. Call `refreshKey` afterwards. */

@@ -20,6 +20,7 @@ import { noNamespace } from "../../core/tables/entities.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { nameFor, ownNameFor, type Tenant, tenantOf } from "../../core/tenant.js";
 import { notePause, noteResume, type Pausable, pauseIdOf } from "../../lifecycle/pauses.js";
+import { describeBreaker } from "./breaker.js";
 import { none } from "./columns.js";
 import {
   applyChanges,
@@ -27,14 +28,17 @@ import {
   debtOf,
   extendPause,
   findOrAddKey,
+  fullCapacityOf,
   hasOwnCapacity,
   msUntilUnit,
   refreshKey,
+  removeBreaker,
   resumeKey,
   settingsOfKey,
 } from "./keys.js";
+import { pendingOfKey, sharedPending } from "./scheduler.js";
 import { quotasOfOthers, rankByPending, settingsRefusal } from "./settings.js";
-import { bindLimit, hidesSharedKey, sharedHolders, sharedPending } from "./shared-keys.js";
+import { bindLimit, hidesSharedKey, sharedHolders } from "./shared-keys.js";
 import { type Capacity, type FlowState, flowOf, type Limit, unitsMax } from "./state.js";
 import { keyTimerTable, limitTable } from "./tables.js";
 
@@ -96,6 +100,13 @@ export const limitCommands = [
     const refusal = noteResume(s, pausableKey(limit, key), pauseId);
     return refusal ?? changeKey(s, limit, key, false, (row) => resumeKey(flowOf(s), row));
   }),
+  command(method.probeLimitKey, (s, { name, key }) =>
+    changeBreaker(s, name, key, (limit, row) => {
+      const breaker = limit.breakerOf(row);
+      if (breaker?.isTripped) breaker.probeMs = Math.min(breaker.probeMs, s.logTimeMs);
+    }),
+  ),
+  command(method.resetLimitKey, (s, { name, key }) => changeBreaker(s, name, key, removeBreaker)),
 ];
 
 export const limitQueries = [
@@ -121,7 +132,7 @@ export const limitQueries = [
   }),
 ];
 
-function isInScope({ inScope }: Tenant, limit: Limit): boolean {
+export function isInScope({ inScope }: Tenant, limit: Limit): boolean {
   return (
     inScope === undefined ||
     [...limit.queues, ...limit.settings.patterns, ...limit.jobsByQueue.keys()].every((queue) => inScope(queue))
@@ -156,6 +167,7 @@ function scopeRefusal(tenant: Tenant, limit: Limit): Refusal | undefined {
 function putLimit(s: State, request: PutLimitRequest) {
   const flow = flowOf(s);
   const { name, concurrency, rate, periodMs, burst } = request;
+  const { breaker, breakerFailures, breakerGiveUpMs } = request;
   const { namespace } = s.tenant;
   const known = flow.findLimit(namespace, name);
   const queues = ownQueueNames(s, request.queues);
@@ -166,9 +178,11 @@ function putLimit(s: State, request: PutLimitRequest) {
     permissionRefusal(s, known?.hasPatterns === true, "name") ??
     coverageRefusal(s, request, known) ??
     capacityRefusal(request) ??
+    (s.level >= 2 ? breakerRefusal(request) : undefined) ??
     (known ? scopeRefusal(s.tenant, known) : limitsRefusal(s, namespace));
   if (refusal !== undefined) return refusal;
-  const value = encode(PutLimitRequestSchema, { queues, patterns, concurrency, rate, periodMs, burst });
+  const ofBreaker = s.level >= 2 ? { breaker, breakerFailures, breakerGiveUpMs } : {};
+  const value = encode(PutLimitRequestSchema, { queues, patterns, concurrency, rate, periodMs, burst, ...ofBreaker });
   // Only the names of queues take much room, and operators must be able to change a capacity when memory is full.
   const grows =
     queues.some((queue) => !known?.queues.has(queue)) ||
@@ -246,6 +260,13 @@ function capacityRefusal(given: Omit<Capacity, "periodMs"> & { periodMs: bigint 
   });
 }
 
+function breakerRefusal({ breaker, breakerFailures, breakerGiveUpMs }: PutLimitRequest): Refusal | undefined {
+  const field = breakerFailures > 0 ? "breaker_failures" : breakerGiveUpMs > 0 ? "breaker_give_up_ms" : undefined;
+  if (breaker || field === undefined) return undefined;
+  const message = `The field "${field}" needs a circuit breaker. Set "breaker" too, or omit "${field}".`;
+  return refuse("INVALID_VALUE", message, { field });
+}
+
 function limitsRefusal(s: State, namespace: number): Refusal | undefined {
   const own = flowOf(s).limitsByName.get(namespace)?.size ?? 0;
   const { ofOthers } = limitTable.share(s, namespace);
@@ -282,14 +303,33 @@ export function pauseIdOfKey(flow: FlowState, key: number): string | undefined {
   return pauseIdOf(flow.s, pausableKey(flow.limitOf(key), flow.keys.name(key)));
 }
 
+function changeBreaker(s: State, name: string, key: string, change: (limit: Limit, key: number) => void) {
+  if (s.level < 2) return refuse("UNSUPPORTED", "Circuit breakers need engine level 2.");
+  const limit = findLimitToChange(s, name);
+  if (isRefusal(limit)) return limit;
+  if (limit.breakerOptions === undefined)
+    return refuse("WRONG_STATE", `The limit ${quoted(name)} has no circuit breaker.`, { field: "name" });
+  return changeKey(s, limit, key, false, (row) => change(limit, row));
+}
+
 function describeCapacity({ concurrency, rate, periodMs, burst }: Capacity) {
   return { concurrency, rate, periodMs: BigInt(periodMs), burst };
+}
+
+/** The API shows a key as tripped even while it is open for a probe. */
+function shownStateOf({ keys }: FlowState, limit: Limit, key: number): LimitKeyState {
+  const state = keys.state.get(key);
+  return state !== LimitKeyState.PAUSED && limit.breakerOf(key)?.isTripped ? LimitKeyState.TRIPPED : state;
 }
 
 /** Returns the number of a limit's keys in each `LimitKeyState`, as far as the API shows them. */
 function shownKeysByState(flow: FlowState, limit: Limit): Int32Array {
   const counts = limit.keysByState.slice();
   if (hidesSharedKey(flow, limit, flow.s.logTimeMs)) counts[flow.keys.state.get(limit.sharedKey)]--;
+  for (const key of limit.breakers.keys()) {
+    counts[flow.keys.state.get(key)]--;
+    counts[shownStateOf(flow, limit, key)]++;
+  }
   return counts;
 }
 
@@ -306,7 +346,11 @@ function describeLimit(flow: FlowState, limit: Limit) {
     openKeys: BigInt(keysByState[LimitKeyState.OPEN]),
     fullKeys: BigInt(keysByState[LimitKeyState.FULL] + keysByState[LimitKeyState.RATE_LIMITED]),
     pausedKeys: BigInt(keysByState[LimitKeyState.PAUSED]),
+    trippedKeys: BigInt(keysByState[LimitKeyState.TRIPPED]),
     starts: BigInt(limit.row.starts),
+    breaker: limit.breakerOptions !== undefined,
+    breakerFailures: limit.breakerOptions?.failures ?? 0,
+    breakerGiveUpMs: BigInt(limit.breakerOptions?.giveUpMs ?? 0),
   };
 }
 
@@ -330,26 +374,29 @@ function describeKey(flow: FlowState, tenant: Tenant, key: number, nowMs: number
   const opensMs = opensAtMs(flow, key, nowMs);
   return {
     key: keys.name(key),
-    state: keys.state.get(key),
-    ...describeCapacity(capacityOf(flow, key)),
+    state: shownStateOf(flow, limit, key),
+    ...describeCapacity(fullCapacityOf(flow, key)),
     overridden,
     own: overridden ? own : undefined,
     unitsUsed: BigInt(keys.unitsUsed.get(key)),
-    pending: BigInt(keys.pending.get(key) + (key === limit.sharedKey ? sharedPending(limit) : 0)),
+    pending: BigInt(pendingOfKey(flow, key)),
     opensAt: opensMs === undefined ? undefined : timestampFromMs(opensMs),
     holders: holdersOf(flow, tenant, key),
     pauseId: pauseIdOfKey(flow, key),
+    breaker: describeBreaker(limit, key),
   };
 }
 
-/** Returns when a key's pause and rate limit both let jobs start, or undefined if the key is not waiting for a time. */
+/** Returns when a key's pause, breaker and rate limit all let jobs start, or undefined if the key is not waiting for a time. */
 export function opensAtMs(flow: FlowState, key: number, nowMs: number): number | undefined {
   const { keys } = flow;
   const state = keys.state.get(key);
   if (state === LimitKeyState.OPEN || state === LimitKeyState.FULL || keys.timerMs.get(key) === 0) return undefined;
   const capacity = capacityOf(flow, key);
   const waitMs = msUntilUnit(capacity, debtOf(flow, key, capacity, nowMs));
-  return Math.max(keys.timerMs.get(key), waitMs === 0 ? 0 : nowMs + waitMs);
+  const breaker = flow.limitOf(key).breakerOf(key);
+  const probeMs = breaker?.isTripped ? breaker.probeMs : 0;
+  return Math.max(keys.timerMs.get(key), probeMs, waitMs === 0 ? 0 : nowMs + waitMs);
 }
 
 /** At most this many of a key's running jobs are searched for those that the caller may see. */
@@ -396,7 +443,7 @@ export interface LimitMetrics {
   unitsUsed: number;
   pending: number;
   /** The number of keys in each state. */
-  keys: { open: number; full: number; rate_limited: number; paused: number };
+  keys: { open: number; full: number; rate_limited: number; paused: number; tripped: number };
   starts: number;
 }
 
@@ -406,8 +453,30 @@ export function* limitMetrics(s: State): Generator<LimitMetrics> {
     const { row, namespace, name, unitsUsed } = limit;
     const pending = limit.pending + sharedPending(limit);
     if (row.isDeleted) continue;
-    const [, open, full, rate_limited, paused] = shownKeysByState(flowOf(s), limit);
-    const keys = { open, full, rate_limited, paused };
+    const [, open, full, rate_limited, paused, tripped] = shownKeysByState(flowOf(s), limit);
+    const keys = { open, full, rate_limited, paused, tripped };
     yield { namespace: s.namespaceNames[namespace], name, unitsUsed, pending, keys, starts: row.starts };
   }
+}
+
+/** Describes each limit that has tripped keys, by the key that has been tripped for the longest. */
+export function trippedLimits(s: State, tenant: Tenant) {
+  const flow = flowOf(s);
+  return [...flow.limits.values()].flatMap((limit) => {
+    const tripped = [...limit.breakers].filter(([key]) => shownStateOf(flow, limit, key) === LimitKeyState.TRIPPED);
+    const isOwn = tenant.allNamespaces || limit.namespace === tenant.namespace;
+    if (tripped.length === 0 || limit.row.isDeleted || !isOwn || !isInScope(tenant, limit)) return [];
+    const [, oldest] = tripped.reduce((a, b) => (b[1].trippedMs < a[1].trippedMs ? b : a));
+    return {
+      name: limit.name,
+      /** It is empty for the caller's own namespace. */
+      namespace: limit.namespace === tenant.namespace ? "" : s.namespaceNames[limit.namespace],
+      keys: tripped.length,
+      pending: tripped.reduce((sum, [key]) => sum + pendingOfKey(flow, key), 0),
+      key: oldest.key,
+      error: textOf(oldest.bytes),
+      trippedMs: oldest.trippedMs,
+      probeMs: oldest.probeMs,
+    };
+  });
 }

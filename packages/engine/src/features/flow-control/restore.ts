@@ -6,6 +6,7 @@ import { noNamespace } from "../../core/tables/entities.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { schedulerFlag } from "../../core/tables/queues.js";
 import { TimerHeap } from "../../core/tables/timer-heap.js";
+import { indexBreakers } from "./breaker.js";
 import { type Columns, type IntegerColumn, none } from "./columns.js";
 import { scheduleKeyTimers, settingsOfKey } from "./keys.js";
 import { schedulerOf } from "./scheduler.js";
@@ -28,6 +29,7 @@ export function rebuild(s: State): void {
   keys.reindex();
   groups.reindex();
   flow.tree.reindex();
+  indexBreakers(flow);
 
   for (const key of keys.rows.all()) {
     keys.rows.setInt(key, keys.timerPosition.field, 0);

@@ -21,12 +21,14 @@ import {
   schedulerList,
 } from "../../core/tables/queues.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
+import { countFailure, countSuccess, type GuardedUse } from "./breaker.js";
 import { none } from "./columns.js";
 import { DryRun } from "./demand.js";
 import { addSharedUnits, capacityOf, chargeUse, hasRoom, refreshKey } from "./keys.js";
 import { bestPassingTicket, firstOfTwo, shareOf } from "./passing.js";
+import { countStart, stepAside } from "./probes.js";
 import { type FlowState, flowOf, type Limit } from "./state.js";
-import { isOpenFor, isRootOfWoken, keylessOffset, NodeKind } from "./tables.js";
+import { breakerTable, isOpenFor, isRootOfWoken, keylessOffset, NodeKind } from "./tables.js";
 import { arrivalOfWoken } from "./woken-order.js";
 
 const gateKind = 2;
@@ -295,14 +297,51 @@ export class Scheduler implements QueueScheduler {
   readonly leaseCheck: LeaseCheck = (row) => {
     const { flow } = this;
     const { s, keys, tickets, uses } = flow;
-    if (!s.jobs.hasFlag(row, schedulerFlag)) return undefined;
+    if (!s.jobs.hasFlag(row, schedulerFlag)) return this.probeCheck(row);
     const ticket = flow.ticketOf(row);
     for (let use = tickets.firstUse.get(ticket); use !== none; use = uses.next.get(use)) {
       const key = uses.key.get(use);
       if (keys.version.get(key) !== flow.limitOf(key).version || !fits(flow, use)) return closerFor(flow, ticket);
     }
-    return undefined;
+    return this.probeCheck(row);
   };
+
+  private probeCheck(row: number): ReturnType<LeaseCheck> {
+    return this.mayHaveFailingKey ? stepAside(this.flow, row, this.guardedUsesOf(row)) : undefined;
+  }
+
+  private get mayHaveFailingKey(): boolean {
+    return breakerTable.count(this.flow.s) > 0;
+  }
+
+  /** Returns a job's keys whose limits have a circuit breaker. */
+  private guardedUsesOf(row: number): GuardedUse[] {
+    const { flow } = this;
+    const { s, uses } = flow;
+    const guarded: GuardedUse[] = [];
+    for (const use of s.jobs.hasFlag(row, schedulerFlag) ? flow.usesOf(flow.ticketOf(row)) : []) {
+      const key = uses.key.get(use);
+      const limit = flow.limitOf(key);
+      if (limit.breakerOptions) guarded.push({ limit, key, cost: uses.cost.get(use) });
+    }
+    for (const limit of this.sharedLimitsOf(row))
+      if (limit.breakerOptions) guarded.push({ limit, key: limit.sharedKey, cost: 1 });
+    return guarded;
+  }
+
+  succeeded(row: number): void {
+    const { flow } = this;
+    if (!this.mayHaveFailingKey || flow.s.jobs.state(row) !== JobState.active) return;
+    for (const use of this.guardedUsesOf(row))
+      if (use.limit.breakerOf(use.key)) countSuccess(flow, row, use, pendingOfKey(flow, use.key));
+  }
+
+  failed(row: number, error: Uint8Array, isFirstFailure: boolean): boolean {
+    const { flow } = this;
+    if (flow.s.jobs.state(row) !== JobState.active) return false;
+    const excuses = this.guardedUsesOf(row).map((use) => countFailure(flow, row, use, error, isFirstFailure));
+    return excuses.includes(true);
+  }
 
   /** Returns the turn for a group that has just started a job or got its first job. It has neither credit nor debt. */
   turnAfterNow(weight: number): number {
@@ -319,6 +358,8 @@ export class Scheduler implements QueueScheduler {
   entering(row: number, state: number, atFront: boolean): void {
     const { flow } = this;
     const { s, tickets } = flow;
+    if (state === JobState.active && this.mayHaveFailingKey && s.jobs.state(row) === JobState.pending)
+      for (const use of this.guardedUsesOf(row)) countStart(flow, use);
     if (state === JobState.active && this.isBound) this.countShared(row, 1);
     if (!s.jobs.hasFlag(row, schedulerFlag)) return this.plainJobEntering(row, state);
     const ticket = flow.ticketOf(row);
@@ -419,6 +460,22 @@ export function ensureScheduler(s: State, queue: Queue): Scheduler {
     s.queues.setGates(queue, [...queue.gates, new Scheduler(flowOf(s), queue)]);
   }
   return schedulerOf(queue)!;
+}
+
+/**
+ * Counts the pending jobs that need a limit's shared key. In a queue where some jobs are exempt from that, because they
+ * name a limit, only plain jobs count.
+ */
+export function sharedPending(limit: Limit): number {
+  let jobs = 0;
+  for (const queue of limit.boundQueues.keys())
+    jobs += schedulerOf(queue)!.hasJobExemptFrom(limit) ? queue.plainPending : queue.pending;
+  return jobs;
+}
+
+export function pendingOfKey(flow: FlowState, key: number): number {
+  const limit = flow.limitOf(key);
+  return flow.keys.pending.get(key) + (key === limit.sharedKey ? sharedPending(limit) : 0);
 }
 
 /** Takes a job out of the tree or returns its units, depending on the state that it is leaving. */

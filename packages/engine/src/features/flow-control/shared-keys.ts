@@ -15,7 +15,7 @@ import { List, type Queue } from "../../core/tables/queues.js";
 import { tenantOf } from "../../core/tenant.js";
 import { none } from "./columns.js";
 import { addSharedUnits, debtOf, findOrAddKey, hasOwnCapacity, refreshKey } from "./keys.js";
-import { ensureScheduler, schedulerOf } from "./scheduler.js";
+import { ensureScheduler, schedulerOf, sharedPending } from "./scheduler.js";
 import { type FlowState, flowOf, type Limit } from "./state.js";
 
 /** Yields the running jobs of a bound queue that use the limit's shared key without naming it. */
@@ -26,22 +26,11 @@ export function* sharedHolders(flow: FlowState, limit: Limit, queue: Queue): Ite
     if (scheduler.sharedLimitsOf(row).includes(limit)) yield row;
 }
 
-/**
- * Counts the pending jobs that need a limit's shared key. In a queue where some jobs are exempt from that, because they
- * name a limit, only plain jobs count.
- */
-export function sharedPending(limit: Limit): number {
-  let jobs = 0;
-  for (const queue of limit.boundQueues.keys())
-    jobs += schedulerOf(queue)!.hasJobExemptFrom(limit) ? queue.plainPending : queue.pending;
-  return jobs;
-}
-
 /** Most limits without patterns are named by all their jobs, so the API leaves out their shared key until it is in use. */
 export function hidesSharedKey(flow: FlowState, limit: Limit, nowMs: number): boolean {
   const { keys } = flow;
   const key = limit.sharedKey;
-  if (key === none || limit.hasPatterns) return false;
+  if (key === none || limit.hasPatterns || limit.breakerOf(key)) return false;
   const hasUsers = keys.jobs.get(key) + keys.unitsUsed.get(key) + sharedPending(limit) > 0;
   const hasSettings = hasOwnCapacity(flow, key) || keys.pausedUntilMs.get(key) !== 0;
   return !hasUsers && !hasSettings && debtOf(flow, key, limit.capacity, nowMs) === 0;

@@ -10,6 +10,7 @@ import { type Queue, schedulerFlag } from "../../core/tables/queues.js";
 import { TimerHeap } from "../../core/tables/timer-heap.js";
 import { LinkedLists, none } from "./columns.js";
 import {
+  type Breaker,
   GroupTable,
   KeyTable,
   type keyTimerTable,
@@ -50,6 +51,8 @@ export class Limit {
   queues!: ReadonlySet<string>;
   private patterns!: ((queue: string) => boolean)[];
   capacity!: Capacity;
+  /** The options of the circuit breaker, if the limit has one. */
+  breakerOptions: { failures: number; giveUpMs: number } | undefined;
   version = 0;
 
   /** The number of unfinished jobs that use the limit. `pending` counts those that are pending. */
@@ -59,7 +62,9 @@ export class Limit {
   /** The number of unfinished jobs by the name of their queue. Jobs keep using the limit when their queue is removed from `queues`. */
   readonly jobsByQueue = new Map<string, number>();
   /** The number of keys in each `LimitKeyState`. */
-  readonly keysByState = new Int32Array(5);
+  readonly keysByState = new Int32Array(6);
+  /** The rows of `breakerTable` by the row of their key, oldest first. */
+  readonly breakers = new Map<number, Breaker>();
   /** The row of the empty key while the limit `hasSharedKey`, and otherwise `none`. See `shared-keys.ts`. */
   sharedKey = none;
   /** The queues that the limit binds, each with the number of its running jobs that use the shared key without naming it. */
@@ -113,12 +118,19 @@ export class Limit {
     else this.jobsByQueue.set(ownName, count);
   }
 
+  breakerOf(key: number): Breaker | undefined {
+    return this.breakers.size === 0 ? undefined : this.breakers.get(key);
+  }
+
   /** Call this after the row has changed. */
   reload(): void {
     const { concurrency, rate, periodMs, burst, queues } = (this.settings = this.row.load());
     this.queues = new Set(queues);
     this.patterns = this.settings.patterns.map(readQueuePattern);
     this.capacity = capacityWithDefaults(concurrency, rate, Number(periodMs), burst);
+    const { breaker, breakerFailures, breakerGiveUpMs } = this.settings;
+    const breakerOptions = { failures: breakerFailures || 5, giveUpMs: Number(breakerGiveUpMs) || 86_400_000 };
+    this.breakerOptions = breaker ? breakerOptions : undefined;
     this.version = this.row.version;
   }
 }

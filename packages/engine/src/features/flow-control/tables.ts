@@ -3,7 +3,7 @@
 
 import { LimitKeyState, PutLimitRequestSchema } from "@corvo/gen/corvo/v1/limit_pb.js";
 import type { State } from "../../core/state.js";
-import { definePagedTable, defineTable } from "../../core/table.js";
+import { definePagedTable, defineTable, type RowIn } from "../../core/table.js";
 import type { Arena } from "../../core/tables/arena.js";
 import { noBytes, textOf } from "../../core/tables/bytes.js";
 import { HashIndex, hashBytes, sameBytes } from "../../core/tables/hash-index.js";
@@ -40,6 +40,35 @@ export const deletedQueueTable = defineTable({
   numbers: ["queueSerial"],
   relativeTimers: true,
 });
+
+/**
+ * One row for each key whose circuit breaker is counting failures, has tripped or is recovering. See `breaker.ts`. The row's
+ * key is the key's name, its value is the latest error as text, and its timer forgets a key of which there is no more news.
+ *
+ * - `limit` is the serial of the key's limit.
+ * - `trippedFence` is the newest fencing token from before the key tripped, so all later leases are probes.
+ * - `probeMs` is when the next probe can start.
+ * - `recoveryUnits` is the concurrency of a recovering key, and otherwise 0.
+ * - `fenceMax`, `lowestFenceAside` and `asideUntilMs` choose the job for the next probe. See `probes.ts`.
+ */
+export const breakerTable = defineTable({
+  kind: 96,
+  owner: "namespace",
+  servingTimers: true,
+  numbers: [
+    "limit",
+    "trippedMs",
+    "trippedFence",
+    "probeMs",
+    "recoveryUnits",
+    "fenceMax",
+    "lowestFenceAside",
+    "asideUntilMs",
+  ],
+  integers: ["failures", "probes"],
+  flags: ["isTripped"],
+});
+export type Breaker = RowIn<typeof breakerTable>;
 
 const rowsOf = (strideBytes: number) => definePagedTable((s, slot) => new Rows(s, slot, strideBytes));
 export const pagedTables = {
@@ -146,11 +175,11 @@ function sameText(arena: Arena, address: number, text: Uint8Array, start: number
   return sameBytes(arena.memory(address), at, at + arena.length(address), text, start, end);
 }
 
-/** The keys of all limits. A key exists while it has unfinished jobs, a debt, a pause or its own capacity, or is a shared key. */
+/** The keys of all limits. A key exists while it has unfinished jobs, a debt, a pause, a breaker or its own capacity, or is a shared key. */
 export class KeyTable extends NamedTable {
   /** Orders the keys whose timers are due at the same time. */
   readonly serial = this.number();
-  /** A value of `LimitKeyState`. Jobs can start only while the key is open. */
+  /** A value of `LimitKeyState`. Jobs can start only while the key is open, as a tripped key is when its probe is due. */
   readonly state = this.integer();
   /** The `version` of the limit when `state` was computed. */
   readonly version = this.integer();

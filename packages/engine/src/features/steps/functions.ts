@@ -5,7 +5,9 @@ import { StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { DocumentEdit } from "../../core/document.js";
 import { usdOf } from "../../core/money.js";
+import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { backoffMs } from "../../lifecycle/fail.js";
+import { timeLimitOf } from "../../lifecycle/leases.js";
 import { type Denial, reserve } from "../budgets/enforcement.js";
 import { chargeAttempt } from "./costs.js";
 import { stopListening } from "./listeners.js";
@@ -28,6 +30,8 @@ import type { Finish, Start } from "./update.js";
 
 /** How long a step waits before it asks again for money that it did not get. */
 const reservationRetryMs = 1000;
+/** The shortest wait after a failure that an outage has excused. A job whose other steps are running keeps its worker meanwhile. */
+const outageRetryMs = 5000;
 
 /** Records a function if it is new, and marks it as running if it may run. `denial` says why a budget is in its way. */
 export function startFunction(run: Run, start: Start, known: Step | undefined): { step: Step; denial?: Denial } {
@@ -63,13 +67,15 @@ function addFunction(run: Run, { name, common, maxAttempts, reserveNanos }: Star
   return addStep(run, name, Object.assign(fields, common, { key, maxAttempts, reserveNanos }));
 }
 
-/** Records how a run of a function has ended. */
-export function finishFunction(run: Run, step: Step, finish: Omit<Finish, "name" | "run">): void {
+/** Records how a run of a function has ended. `isLost` says that its worker went away before the job's time limit. */
+export function finishFunction(run: Run, step: Step, finish: Omit<Finish, "name" | "run">, isLost = false): void {
   const { s, row } = run;
   const { result, error, discard, retryAfterMs } = finish;
   step.isRunning = false;
   const cost = chargeAttempt(run, step, finish);
+  const { scheduler } = s.queueOfJob(row);
   if (result !== undefined) {
+    if (scheduler !== undefined && hasFailed(step)) scheduler.succeeded(row);
     // Engine level 1 gives the undo a copy of a result of any size, and does so first.
     if (s.level < 2) noteResult(run, step, result);
     const resultJson = storeResult(run, result);
@@ -77,18 +83,27 @@ export function finishFunction(run: Run, step: Step, finish: Omit<Finish, "name"
     return finishStep(run, step, { ...cost, state: StepState.COMPLETED, resultJson, error: "" });
   }
   const { failures: before, maxAttempts, irreversible } = readStep(step);
-  const failures = error === undefined ? before : before + 1;
-  if (error !== undefined && (discard || failures >= (maxAttempts || s.jobs.maxRetries(row)))) {
+  const attempts = maxAttempts || s.jobs.maxRetries(row);
+  const isOwnError = error !== undefined && !discard && !isLost;
+  const isOutage = isOwnError && scheduler?.failed(row, encodeUtf8(error), !hasFailed(step)) && attempts > 1;
+  const failures = error === undefined || isOutage ? before : before + 1;
+  if (error !== undefined && !isOutage && (discard || failures >= attempts)) {
     const reason = discard ? FailureReason.DISCARDED : FailureReason.EXHAUSTED;
     finishStep(run, step, { ...cost, ...failed(reason, error), failures });
     if (discard && irreversible) reviewPins(run);
     return;
   }
-  run.journal.hasAdvanced ||= failures > before;
-  const dueMs = s.logTimeMs + (retryAfterMs ?? backoffMs(s, row, failures));
+  run.journal.hasAdvanced ||= error !== undefined;
+  const waitMs = isOutage ? Math.max(outageRetryMs, retryAfterMs ?? 0) : (retryAfterMs ?? backoffMs(s, row, failures));
+  const dueMs = s.logTimeMs + waitMs;
   changeStep(run, step, { ...cost, ...(error !== undefined && { error, failures }), deadline: toTimestamp(dueMs) });
   if (endingOf(run) === 0) step.dueMs = Math.max(1, dueMs);
   else cancelStep(run, step);
+}
+
+function hasFailed(step: Step): boolean {
+  const { failures, error } = readStep(step);
+  return failures > 0 || error !== "";
 }
 
 /** Tells a job that one of its functions can try again. */
@@ -104,7 +119,9 @@ export function runningFunctions(run: Run): Step[] {
 /** Uses one attempt of each function whose worker can no longer report it. */
 export function interruptFunctions(run: Run): void {
   const error = "The step was interrupted, because its worker lost or gave up the job.";
-  for (const step of runningFunctions(run)) finishFunction(run, step, { error });
+  const { s, row } = run;
+  const isLost = s.logTimeMs - s.jobs.startedMs(row) < (timeLimitOf(s, row)?.ms ?? Infinity);
+  for (const step of runningFunctions(run)) finishFunction(run, step, { error }, isLost);
 }
 
 /** Forgets that functions are running, without using an attempt. Pass the `change` of a job that is finishing. */

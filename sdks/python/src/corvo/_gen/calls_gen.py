@@ -118,6 +118,7 @@ from .types_gen import (
     LimitKeyInfo,
     LimitHolder,
     LimitOverride,
+    BreakerStatus,
     LimitKeys,
     ThroughputMinute,
     Stats,
@@ -222,6 +223,7 @@ from .types_gen import (
     decode_limit_key_info,
     decode_limit_holder,
     decode_limit_override,
+    decode_breaker_status,
     decode_limit_keys,
     decode_throughput_minute,
     decode_stats,
@@ -1092,7 +1094,7 @@ class Limits(Calls):
     `client.limits`.
     """
 
-    async def put(self, name: str, *, queues: Sequence[str] | None = None, concurrency: int | None = None, rate: int | None = None, period: Duration | None = None, burst: int | None = None, patterns: Sequence[str] | None = None, request_id: str | None = None) -> LimitInfo:
+    async def put(self, name: str, *, queues: Sequence[str] | None = None, concurrency: int | None = None, rate: int | None = None, period: Duration | None = None, burst: int | None = None, patterns: Sequence[str] | None = None, breaker: bool | None = None, breaker_failures: int | None = None, breaker_give_up: Duration | None = None, request_id: str | None = None) -> LimitInfo:
         """Creates a limit, or changes the limit that has the same name. You can call this method at every startup,
         because resending an unchanged limit has no effect and per-key settings are kept. A lower capacity
         applies to jobs that start afterwards, and does not stop running jobs.
@@ -1119,6 +1121,15 @@ class Limits(Calls):
                 created later. Jobs that do not list the limit in `flow.limits` all share one key, the empty
                 string, and each has a cost of 1. To create or change a limit with patterns, you also need the
                 permission `queues:configure`. The list can have at most 25 items.
+            breaker: Gives each key a circuit breaker, so that an outage uses up no attempts. A key trips
+                when several of its jobs fail in a row. Its jobs then wait and their failures use no attempts,
+                while one of them starts as a probe every 5 to 60 seconds. When a probe succeeds, the others
+                start gradually.
+            breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. Only the
+                first failure of each job or step counts. The default is 5. The largest allowed value is
+                1,000,000.
+            breaker_give_up: How long a key can stay tripped before its failures use attempts again in
+                seconds. The default is a day. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -1133,6 +1144,9 @@ class Limits(Calls):
             period_ms=None if period is None else convert.duration_in("period", period, 1000),
             burst=None if burst is None else convert.whole("burst", burst, 0, 1000000000),
             patterns=None if patterns is None else [item for item in convert.items("patterns", patterns)],
+            breaker=breaker,
+            breaker_failures=None if breaker_failures is None else convert.whole("breaker_failures", breaker_failures, 0, 1000000),
+            breaker_give_up_ms=None if breaker_give_up is None else convert.duration_in("breaker_give_up", breaker_give_up, 1000),
         )
         response = await self._change(request, limit_pb2.PutLimitResponse, request_id)
         result: LimitInfo = decode_limit_info(response.limit)
@@ -1260,10 +1274,52 @@ class Limits(Calls):
         result: LimitKeyInfo = decode_limit_key_info(response.key)
         return result
 
+    async def probe(self, name: str, key: str, *, request_id: str | None = None) -> LimitKeyInfo:
+        """Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job
+        succeeds, the key recovers gradually. The request has no effect on a key that is not tripped.
+
+        Args:
+            name: The name of the limit.
+            key: The key to probe. The empty key stands for the jobs that use the limit without a key.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The key's settings, state and usage after the change.
+        """
+        request = limit_pb2.ProbeLimitKeyRequest(
+            name=name,
+            key=key,
+        )
+        response = await self._change(request, limit_pb2.ProbeLimitKeyResponse, request_id)
+        result: LimitKeyInfo = decode_limit_key_info(response.key)
+        return result
+
+    async def reset(self, name: str, key: str, *, request_id: str | None = None) -> LimitKeyInfo:
+        """Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full
+        capacity at once. The key keeps its own capacity and its pause.
+
+        Args:
+            name: The name of the limit.
+            key: The key to reset. The empty key stands for the jobs that use the limit without a key.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The key's settings, state and usage after the change.
+        """
+        request = limit_pb2.ResetLimitKeyRequest(
+            name=name,
+            key=key,
+        )
+        response = await self._change(request, limit_pb2.ResetLimitKeyResponse, request_id)
+        result: LimitKeyInfo = decode_limit_key_info(response.key)
+        return result
+
     async def keys(self, name: str, *, key: str | None = None, limit: int | None = None) -> LimitKeys:
         """Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed
-        only while it has unfinished jobs, has settings from `limits.set_key`, is paused, or has recent usage
-        that still counts against its rate limit.
+        only while it has unfinished jobs, has settings from `limits.set_key`, is paused, or has recent usage or
+        failures that still count for its rate limit or circuit breaker.
 
         Args:
             name: The name of the limit.
@@ -1462,7 +1518,7 @@ class Webhooks(Calls):
         request = webhook_pb2.SetWebhookRequest(
             url=url,
             id=None if id is None else convert.not_empty("id", id),
-            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap", "*"]) for item in convert.items("events", events)],
+            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered", "gap", "*"]) for item in convert.items("events", events)],
             secret=secret,
             enabled=enabled,
             retry_limit=None if retry_limit is None else convert.whole("retry_limit", retry_limit, 0, 100),
@@ -2229,7 +2285,7 @@ class ClientBase(Calls):
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
             queues=None if queues is None else [item for item in convert.items("queues", queues)],
             job_ids=None if job_ids is None else [item for item in convert.items("job_ids", job_ids)],
-            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap"]) for item in convert.items("types", types)],
+            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered", "gap"]) for item in convert.items("types", types)],
             worker_id=worker_id,
             newest_first=newest_first,
             before_seq=None if before is None else convert.whole("before", before, 0, 9007199254740991),
@@ -3066,7 +3122,7 @@ class SyncLimits(SyncCalls):
 
     _calls: Limits
 
-    def put(self, name: str, *, queues: Sequence[str] | None = None, concurrency: int | None = None, rate: int | None = None, period: Duration | None = None, burst: int | None = None, patterns: Sequence[str] | None = None, request_id: str | None = None) -> LimitInfo:
+    def put(self, name: str, *, queues: Sequence[str] | None = None, concurrency: int | None = None, rate: int | None = None, period: Duration | None = None, burst: int | None = None, patterns: Sequence[str] | None = None, breaker: bool | None = None, breaker_failures: int | None = None, breaker_give_up: Duration | None = None, request_id: str | None = None) -> LimitInfo:
         """Creates a limit, or changes the limit that has the same name. You can call this method at every startup,
         because resending an unchanged limit has no effect and per-key settings are kept. A lower capacity
         applies to jobs that start afterwards, and does not stop running jobs.
@@ -3093,13 +3149,22 @@ class SyncLimits(SyncCalls):
                 created later. Jobs that do not list the limit in `flow.limits` all share one key, the empty
                 string, and each has a cost of 1. To create or change a limit with patterns, you also need the
                 permission `queues:configure`. The list can have at most 25 items.
+            breaker: Gives each key a circuit breaker, so that an outage uses up no attempts. A key trips
+                when several of its jobs fail in a row. Its jobs then wait and their failures use no attempts,
+                while one of them starts as a probe every 5 to 60 seconds. When a probe succeeds, the others
+                start gradually.
+            breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. Only the
+                first failure of each job or step counts. The default is 5. The largest allowed value is
+                1,000,000.
+            breaker_give_up: How long a key can stay tripped before its failures use attempts again in
+                seconds. The default is a day. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
             The limit as it is now.
         """
-        return run(self._calls.put(name, queues=queues, concurrency=concurrency, rate=rate, period=period, burst=burst, patterns=patterns, request_id=request_id))
+        return run(self._calls.put(name, queues=queues, concurrency=concurrency, rate=rate, period=period, burst=burst, patterns=patterns, breaker=breaker, breaker_failures=breaker_failures, breaker_give_up=breaker_give_up, request_id=request_id))
 
     def get(self, name: str) -> LimitInfo:
         """Returns a limit with its current usage.
@@ -3188,10 +3253,40 @@ class SyncLimits(SyncCalls):
         """
         return run(self._calls.resume(name, key, request_id=request_id))
 
+    def probe(self, name: str, key: str, *, request_id: str | None = None) -> LimitKeyInfo:
+        """Lets the next job of a tripped key start now, instead of after the circuit breaker's pause. If that job
+        succeeds, the key recovers gradually. The request has no effect on a key that is not tripped.
+
+        Args:
+            name: The name of the limit.
+            key: The key to probe. The empty key stands for the jobs that use the limit without a key.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The key's settings, state and usage after the change.
+        """
+        return run(self._calls.probe(name, key, request_id=request_id))
+
+    def reset(self, name: str, key: str, *, request_id: str | None = None) -> LimitKeyInfo:
+        """Makes the circuit breaker forget the failures of one key, so that the key's jobs start at the full
+        capacity at once. The key keeps its own capacity and its pause.
+
+        Args:
+            name: The name of the limit.
+            key: The key to reset. The empty key stands for the jobs that use the limit without a key.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The key's settings, state and usage after the change.
+        """
+        return run(self._calls.reset(name, key, request_id=request_id))
+
     def keys(self, name: str, *, key: str | None = None, limit: int | None = None) -> LimitKeys:
         """Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed
-        only while it has unfinished jobs, has settings from `limits.set_key`, is paused, or has recent usage
-        that still counts against its rate limit.
+        only while it has unfinished jobs, has settings from `limits.set_key`, is paused, or has recent usage or
+        failures that still count for its rate limit or circuit breaker.
 
         Args:
             name: The name of the limit.

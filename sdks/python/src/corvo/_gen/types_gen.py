@@ -1123,10 +1123,10 @@ class Condition:
         kind: The kind of problem.
         severity: How serious the problem is.
         area: The part of Corvo that the problem belongs to. `cluster`, `node`, `disk`, `archive`, `backup`,
-            `settings` and `access` concern the server, and `queues`, `workers`, `holds`, `budgets`, `webhooks`
-            and `namespace` its jobs.
-        subject: The name of the affected node, flag, queue, budget, webhook or namespace. It is empty if
-            there is no such name.
+            `settings` and `access` concern the server, and `queues`, `workers`, `holds`, `limits`, `budgets`,
+            `webhooks` and `namespace` its jobs.
+        subject: The name of the affected node, flag, queue, limit, budget, webhook or namespace. It is empty
+            if there is none.
         since: When the problem started, or when the server noticed it. It is not set if the server cannot
             tell.
         message: What is wrong, for people. Programs should use `kind`.
@@ -3407,13 +3407,17 @@ class LimitInfo:
             for `rate`.
         units_used: The units that running jobs are using, summed over all keys.
         pending: The number of pending jobs that use the limit.
-        open_keys: The number of keys that are neither paused nor at their concurrency or rate limit. It
-            counts only keys that `limits.keys` can list, such as those with unfinished jobs.
+        open_keys: The number of keys that let jobs start. It counts only keys that `limits.keys` can list,
+            such as those with unfinished jobs.
         full_keys: The number of keys that are at their concurrency or rate limit.
         paused_keys: The number of keys that are paused.
         starts: The number of attempts that have started under the limit since it was created.
         burst_is_set: True if `burst` was set explicitly, and false if it was computed from `rate`.
         patterns: Queue name patterns. The limit applies to every job in a matching queue.
+        breaker: True if the limit has a circuit breaker.
+        breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker.
+        breaker_give_up: How long a key can stay tripped before its failures use attempts again in seconds.
+        tripped_keys: The number of keys that have tripped the circuit breaker, and are not paused.
     """
 
     name: str
@@ -3430,6 +3434,10 @@ class LimitInfo:
     starts: int
     burst_is_set: bool
     patterns: list[str]
+    breaker: bool
+    breaker_failures: int
+    breaker_give_up: float
+    tripped_keys: int
 
 
 def decode_limit_info(message: limit_pb2.Limit) -> LimitInfo:
@@ -3448,6 +3456,10 @@ def decode_limit_info(message: limit_pb2.Limit) -> LimitInfo:
         starts=message.starts,
         burst_is_set=message.burst_is_set,
         patterns=[item for item in message.patterns],
+        breaker=message.breaker,
+        breaker_failures=message.breaker_failures,
+        breaker_give_up=message.breaker_give_up_ms / 1000,
+        tripped_keys=message.tripped_keys,
     )
 
 
@@ -3468,10 +3480,12 @@ class LimitKeyInfo:
         overridden: True if the key has its own capacity from `limits.set_key`.
         units_used: The units that the key's running jobs are using.
         pending: The number of pending jobs that use the key.
-        opens_at: When the key lets jobs start again, if it is waiting for its rate limit or for a pause to
-            expire.
+        opens_at: When the key lets jobs start again, if it is waiting for its rate limit, a pause or the
+            next probe.
         holders: Up to 10 of the running jobs that use the key.
         own: The concurrency and rate settings that you gave this key with `limits.set_key`, if any.
+        breaker: What the limit's circuit breaker knows about the key. It is not set while the key is
+            healthy.
     """
 
     key: str
@@ -3486,6 +3500,7 @@ class LimitKeyInfo:
     opens_at: datetime | None
     holders: list[LimitHolder]
     own: LimitOverride | None
+    breaker: BreakerStatus | None
 
 
 def decode_limit_key_info(message: limit_pb2.LimitKey) -> LimitKeyInfo:
@@ -3502,6 +3517,7 @@ def decode_limit_key_info(message: limit_pb2.LimitKey) -> LimitKeyInfo:
         opens_at=message.opens_at.ToDatetime(UTC) if message.HasField("opens_at") else None,
         holders=[decode_limit_holder(item) for item in message.holders],
         own=decode_limit_override(message.own) if message.HasField("own") else None,
+        breaker=decode_breaker_status(message.breaker) if message.HasField("breaker") else None,
     )
 
 
@@ -3556,6 +3572,45 @@ def decode_limit_override(message: limit_pb2.LimitOverride) -> LimitOverride:
         rate=message.rate if message.HasField("rate") else None,
         period=message.period_ms / 1000,
         burst=message.burst,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class BreakerStatus:
+    """The circuit breaker's view of a key whose jobs have failed recently. Corvo forgets it after an hour in which
+    the key has had no failure and no probe.
+
+    Attributes:
+        failures: How many jobs have failed for their first time since the key's latest success. The count
+            stops when the key trips.
+        tripped_at: When the key tripped, if it is tripped now.
+        error: The start of the latest error of a tripped key.
+        next_probe_at: When a tripped key lets its next job start. The time is in the past if no job or
+            worker has been available since.
+        probes: How many jobs have started since the key tripped.
+        gives_up_at: When the failures of a tripped key begin to use attempts again.
+        recovery_units: The units that the running jobs of a recovering key can use for now. It is 0 unless
+            the key is recovering.
+    """
+
+    failures: int
+    tripped_at: datetime | None
+    error: str | None
+    next_probe_at: datetime | None
+    probes: int
+    gives_up_at: datetime | None
+    recovery_units: int
+
+
+def decode_breaker_status(message: limit_pb2.BreakerStatus) -> BreakerStatus:
+    return BreakerStatus(
+        failures=message.failures,
+        tripped_at=message.tripped_at.ToDatetime(UTC) if message.HasField("tripped_at") else None,
+        error=message.error or None,
+        next_probe_at=message.next_probe_at.ToDatetime(UTC) if message.HasField("next_probe_at") else None,
+        probes=message.probes,
+        gives_up_at=message.gives_up_at.ToDatetime(UTC) if message.HasField("gives_up_at") else None,
+        recovery_units=message.recovery_units,
     )
 
 

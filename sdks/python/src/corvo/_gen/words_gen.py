@@ -26,11 +26,11 @@ WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "thr
 """A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
 details.
 """
-RemedyAction = Literal["retry", "cancel", "cancel_by_force", "cancel_and_undo", "approve", "signal", "explain", "list_steps", "list_budgets", "resume_queue", "resume_queues", "set_queue_concurrency", "resume_limit", "set_limit_concurrency", "set_limit_rate"]
+RemedyAction = Literal["retry", "cancel", "cancel_by_force", "cancel_and_undo", "approve", "signal", "explain", "list_steps", "list_budgets", "resume_queue", "resume_queues", "set_queue_concurrency", "resume_limit", "set_limit_concurrency", "set_limit_rate", "probe_limit", "reset_limit"]
 """What a remedy asks you to do. "The job" is the one in the remedy's `job_id`."""
 WaitKind = Literal["signal", "sleep", "question", "child", "race", "attempt"]
 """What a workflow is waiting for at one step."""
-ConditionKind = Literal["starting", "copying", "no_room_for_copy", "inspecting", "stopped_serving", "no_leader", "shard_without_leader", "forming", "node_unreachable", "node_lagging", "node_damaged", "node_diverged", "node_drained", "other_cluster", "wrong_clock", "disk_full", "memory_full", "disk_failed", "disk_almost_full", "disk_low", "disk_full_soon", "disk_filling", "disk_hanging", "disk_slow", "records_lost", "records_damaged", "archive_unchecked", "records_repaired", "overloaded", "scheduler_stalled", "search_behind", "backup_failing", "backup_missing", "no_backup", "settings_differ", "not_durable", "shards_idle", "authentication_off", "open_to_all", "certificate_expiring", "certificate_expired", "namespace_full", "no_worker", "workers_crashing", "leases_expiring", "parked", "dying", "growing", "jobs_waiting", "budget_exceeded", "webhook_failing", "held_too_long", "webhook_dropping", "erasure_delayed"]
+ConditionKind = Literal["starting", "copying", "no_room_for_copy", "inspecting", "stopped_serving", "no_leader", "shard_without_leader", "forming", "node_unreachable", "node_lagging", "node_damaged", "node_diverged", "node_drained", "other_cluster", "wrong_clock", "disk_full", "memory_full", "disk_failed", "disk_almost_full", "disk_low", "disk_full_soon", "disk_filling", "disk_hanging", "disk_slow", "records_lost", "records_damaged", "archive_unchecked", "records_repaired", "overloaded", "scheduler_stalled", "search_behind", "backup_failing", "backup_missing", "no_backup", "settings_differ", "not_durable", "shards_idle", "authentication_off", "open_to_all", "certificate_expiring", "certificate_expired", "namespace_full", "no_worker", "workers_crashing", "leases_expiring", "parked", "dying", "growing", "jobs_waiting", "budget_exceeded", "webhook_failing", "held_too_long", "webhook_dropping", "erasure_delayed", "breaker_tripped"]
 """The kinds of conditions."""
 ConditionSeverity = Literal["notice", "warning", "error"]
 """How serious a condition is."""
@@ -46,7 +46,7 @@ HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost"
 """What has put a job on hold."""
 CancelCause = Literal["request", "handler", "replaced", "budget", "parent", "deadlock"]
 """Who or what has cancelled a job."""
-LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
+LimitKeyState = Literal["open", "full", "rate_limited", "paused", "tripped"]
 """Whether a limit currently allows the jobs with a given key, such as a customer ID, to start."""
 Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
 """What a schedule does when a run is due but the job from its previous run has not finished."""
@@ -64,7 +64,7 @@ together from retrying together, use `full_jitter` (a random delay up to the exp
 (a random delay between half and all of the exponential delay). The default is `exponential`. With `auto`, the
 worker's definition decides, and otherwise `equal_jitter` applies.
 """
-EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked"]
+EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered"]
 """The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for example
 `queue_paused`.
 """

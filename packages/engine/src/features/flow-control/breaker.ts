@@ -1,0 +1,148 @@
+// The circuit breaker of a limit, which keeps an outage from using up the attempts of a key's jobs.
+//
+// - A key trips when several jobs have failed for their first time, without a success between them. Later failures of a
+//   job do not count, so a few bad jobs trip a key only once.
+// - A tripped key is closed, except for one probe after each pause (`probes.ts`), and its failures use no attempts.
+// - A successful probe starts the recovery, in which each success makes room for one more job.
+//
+// A healthy key has no row in `breakerTable`, and while no key has one, a job that succeeds costs nothing here.
+
+import { timestampFromMs } from "@bufbuild/protobuf/wkt";
+import type { State } from "../../core/state.js";
+import { encodeUtf8, noBytes, textOf, truncateText } from "../../core/tables/bytes.js";
+import { EventType } from "../../core/tables/event-types.js";
+import { ensure } from "../../core/tables/invariant.js";
+import { cancellingFlag } from "../../lifecycle/cancellation.js";
+import { none } from "./columns.js";
+import { fullCapacityOf, refreshKey, removeBreaker } from "./keys.js";
+import { type FlowState, flowOf, type Limit } from "./state.js";
+import { type Breaker, breakerTable } from "./tables.js";
+
+const firstPauseMs = 5_000;
+const pauseMsMax = 60_000;
+/** A key is forgotten when it has had no news for this long, so that the keys of former customers take no memory. */
+const forgetAfterMs = 3_600_000;
+const errorBytesMax = 300;
+
+/** What a job takes from a key whose limit has a breaker. */
+export interface GuardedUse {
+  limit: Limit;
+  key: number;
+  cost: number;
+}
+
+/** Counts a failure for one key of a job. Returns true if it is part of an outage, so that it uses no attempt. */
+export function countFailure(flow: FlowState, row: number, use: GuardedUse, error: Uint8Array, isFirst: boolean) {
+  const { s, keys } = flow;
+  const { limit, key } = use;
+  const options = limit.breakerOptions!;
+  const known = limit.breakerOf(key);
+  if (known?.isTripped) {
+    noteOutage(s, known, error);
+    return s.logTimeMs < known.trippedMs + options.giveUpMs;
+  }
+  if (!isFirst) return false;
+  const breaker = known ?? breakerTable.add(s, limit.namespace, keys.name(key));
+  breaker.limit = limit.serial;
+  limit.breakers.set(key, breaker);
+  remember(s, breaker);
+  if (++breaker.failures >= options.failures) {
+    breaker.isTripped = true;
+    breaker.trippedMs = s.logTimeMs;
+    breaker.trippedFence = s.lastFence;
+    breaker.recoveryUnits = 0;
+    startPause(s, breaker);
+    noteOutage(s, breaker, error);
+    s.emitJobEvent(EventType.breakerTripped, row);
+    s.setEventData({ limit: limit.name, key: breaker.key, error: textOf(breaker.bytes) });
+  }
+  refreshKey(flow, key);
+  return false;
+}
+
+/** Keeps the latest error of a tripped key, and lets a job that has not run yet be its next probe. */
+function noteOutage(s: State, breaker: Breaker, error: Uint8Array): void {
+  breaker.bytes = truncateText(error, errorBytesMax);
+  breaker.fenceMax = breaker.lowestFenceAside = 0;
+  remember(s, breaker);
+}
+
+/** Closes a tripped key until its next probe. Call `refreshKey` afterwards. */
+export function startPause(s: State, breaker: Breaker): void {
+  breaker.probeMs = s.logTimeMs + Math.min(firstPauseMs * 2 ** breaker.probes, pauseMsMax);
+  remember(s, breaker);
+}
+
+function remember(s: State, breaker: Breaker): void {
+  breaker.dueMs = s.servingMs + forgetAfterMs;
+}
+
+/** Counts a success for one key of a running job. `pending` is the number of the key's pending jobs. */
+export function countSuccess(flow: FlowState, row: number, { limit, key, cost }: GuardedUse, pending: number): void {
+  const { s, keys } = flow;
+  const breaker = limit.breakerOf(key)!;
+  // The handler of a cancelled job may have done nothing.
+  if (s.jobs.hasFlag(row, cancellingFlag)) return;
+  if (breaker.isTripped) {
+    // A job that was already running may have got its answer before the outage began.
+    if (s.jobs.fence(row) <= breaker.trippedFence) return;
+    breaker.isTripped = false;
+    breaker.probes = 0;
+    breaker.bytes = noBytes;
+    // Calls that still hang from the outage must not take the place of the next two jobs.
+    breaker.recoveryUnits = keys.unitsUsed.get(key);
+    s.emitJobEvent(EventType.breakerRecovered, row);
+    s.setEventData({ limit: limit.name, key: breaker.key });
+  }
+  const units = breaker.recoveryUnits + cost;
+  const hasBacklog = pending > 0 || s.logTimeMs <= breaker.asideUntilMs;
+  if (breaker.recoveryUnits > 0 && hasBacklog && units < (fullCapacityOf(flow, key).concurrency || Infinity)) {
+    breaker.failures = 0;
+    breaker.recoveryUnits = units;
+    remember(s, breaker);
+  } else removeBreaker(limit, key);
+  refreshKey(flow, key);
+}
+
+/** Returns the `BreakerStatus` of a key, or undefined if the key is healthy. */
+export function describeBreaker(limit: Limit, key: number) {
+  const breaker = limit.breakerOf(key);
+  if (breaker === undefined || limit.breakerOptions === undefined) return undefined;
+  const { failures, probes, trippedMs } = breaker;
+  if (!breaker.isTripped) return { failures, recoveryUnits: BigInt(breaker.recoveryUnits) };
+  return {
+    failures,
+    probes,
+    error: textOf(breaker.bytes),
+    trippedAt: timestampFromMs(trippedMs),
+    nextProbeAt: timestampFromMs(breaker.probeMs),
+    givesUpAt: timestampFromMs(trippedMs + limit.breakerOptions.giveUpMs),
+  };
+}
+
+function keyOfBreaker({ keys }: FlowState, breaker: Breaker): number {
+  return keys.find(breaker.limit, encodeUtf8(breaker.key));
+}
+
+export function forgetBreaker(s: State, breaker: Breaker): void {
+  const flow = flowOf(s);
+  const key = keyOfBreaker(flow, breaker);
+  removeBreaker(flow.limitOf(key), key);
+  refreshKey(flow, key);
+}
+
+/** Connects the breakers to their keys after a restore. */
+export function indexBreakers(flow: FlowState): void {
+  for (const breaker of breakerTable.rows(flow.s)) {
+    const key = keyOfBreaker(flow, breaker);
+    ensure(key !== none, `breaker ${breaker.serial} has no key`);
+    flow.limits.get(breaker.limit)?.breakers.set(key, breaker);
+  }
+}
+
+/** Keeps the remaining length of all outages and pauses when the system clock was set by `ms`. */
+export function shiftBreakerTimes(s: State, ms: number): void {
+  for (const breaker of breakerTable.rows(s))
+    for (const column of ["trippedMs", "probeMs", "asideUntilMs"] as const)
+      if (breaker[column] !== 0) breaker[column] = Math.max(1, breaker[column] + ms);
+}

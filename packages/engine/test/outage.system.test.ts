@@ -1,0 +1,163 @@
+// Circuit breakers in long outages and with bad jobs, on a virtual clock. The transcripts `limit-breaker*.txt` show the
+// single rules.
+
+import { LimitKeyState, LimitService } from "@corvo/gen/corvo/v1/limit_pb.js";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { expect, test } from "vitest";
+import { Flow, type Job } from "./flow-bench.js";
+
+const limits = LimitService.method;
+const minuteMs = 60_000;
+const callMs = 200;
+
+interface Call {
+  atMs: number;
+  jobId: string;
+  customer: string;
+  n: number;
+}
+
+/** A pool of workers whose jobs call a provider. A call takes `callMs`, and its outcome is decided when it ends. */
+class Pool extends Flow {
+  readonly calls: Call[] = [];
+  readonly completed: Call[] = [];
+  readonly dead: Call[] = [];
+  running: Call[] = [];
+  fails = (_call: Call): boolean => false;
+
+  constructor(
+    private readonly slots: number,
+    breaker = true,
+  ) {
+    super();
+    this.call(limits.putLimit, { name: "crm", queues: ["q"], breaker });
+  }
+
+  /** Ends the running calls, and starts new ones. An idle pool sleeps until the next timer, but not beyond `endMs`. */
+  step(endMs = Infinity): void {
+    const nextMs = this.nowMs + callMs;
+    this.nowMs = this.running.length > 0 ? nextMs : Math.max(nextMs, Math.min(this.engine.nextTimerMs(), endMs));
+    for (const call of this.running) {
+      const { jobId } = call;
+      if (!this.fails(call)) {
+        this.ack([call]);
+        this.completed.push(call);
+      } else if (this.call(WorkerService.method.fail, { jobId, error: "refused" }).status === "dead")
+        this.dead.push(call);
+    }
+    this.start();
+  }
+
+  start(): void {
+    this.settle();
+    this.running = this.fetch(this.slots).map(({ jobId, payloadJson }) => ({
+      atMs: this.nowMs,
+      jobId,
+      ...JSON.parse(payloadJson),
+    }));
+    this.calls.push(...this.running);
+  }
+
+  runFor(ms: number): void {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) this.step(endMs);
+  }
+
+  stateOf(key: string): LimitKeyState {
+    return this.read(limits.listLimitKeys, { name: "crm", key }).keys[0].state;
+  }
+}
+
+const jobOf = (customer: string, n: number, priority = ""): Job => ({
+  queue: "q",
+  priority,
+  payloadJson: JSON.stringify({ customer, n }),
+  flow: { limits: [{ name: "crm", key: customer }] },
+});
+const isOfAcme = ({ customer }: Call): boolean => customer === "acme";
+
+/** Lets acme be down for ten minutes with this many jobs, while each of 99 other customers gets a job every ten seconds. */
+async function tenMinutes(pool: Pool, jobs: number) {
+  pool.fails = isOfAcme;
+  pool.add(jobs, (n) => jobOf("acme", n));
+  pool.start();
+  const wereRunning = pool.running.length;
+  const waitsMs: number[] = [];
+  for (let round = 0; round < 60; round++) {
+    pool.step(0);
+    const addedMs = pool.nowMs;
+    const ids = new Set(pool.add(99, (i) => jobOf(`customer ${i}`, round)));
+    pool.step(0);
+    pool.runFor(10_000 - 2 * callMs);
+    waitsMs.push(...pool.calls.filter(({ jobId }) => ids.has(jobId)).map(({ atMs }) => atMs - addedMs));
+    if (round === 30) pool.engine = await pool.restored();
+  }
+  return { wereRunning, waitsMs };
+}
+
+test("without a breaker, an outage of ten minutes kills every job of its customer", async () => {
+  const pool = new Pool(100, false);
+  await tenMinutes(pool, 100);
+  expect(pool.dead).toHaveLength(100);
+});
+
+test("with a breaker, it kills none, delays no other customer, and the provider gets only probes", async () => {
+  const pool = new Pool(100);
+  const startMs = pool.nowMs;
+  const { wereRunning, waitsMs } = await tenMinutes(pool, 10_000);
+  expect(pool.dead).toEqual([]);
+  expect([waitsMs.length, Math.max(...waitsMs)]).toEqual([60 * 99, callMs]);
+  const probes = pool.calls.filter(isOfAcme).slice(wereRunning);
+  const seconds = probes.map(({ atMs }) => Math.floor((atMs - startMs) / 1000));
+  expect(seconds).toEqual([5, 15, 35, 75, 135, 195, 255, 315, 375, 435, 495, 555]);
+  expect(pool.stateOf("acme")).toBe(LimitKeyState.TRIPPED);
+
+  pool.fails = () => false;
+  const backMs = pool.nowMs;
+  pool.runFor(2 * minuteMs);
+  const after = pool.completed.filter(isOfAcme);
+  expect(after).toHaveLength(10_000);
+  expect(after[0].atMs - backMs).toBeLessThanOrEqual(minuteMs);
+  const atOnce = [...Map.groupBy(after, ({ atMs }) => atMs).values()].map((calls) => calls.length);
+  expect(atOnce.slice(0, 9)).toEqual([1, 2, 4, 8, 16, 32, 64, 100, 100]);
+  expect(pool.stateOf("acme")).toBe(LimitKeyState.OPEN);
+  pool.engine.checkInvariants();
+});
+
+test("one worker makes five calls before the key trips", () => {
+  const pool = new Pool(1);
+  pool.fails = () => true;
+  pool.add(100, (n) => jobOf("acme", n));
+  pool.start();
+  pool.runFor(5_000);
+  expect([pool.calls.length, pool.stateOf("acme")]).toEqual([5, LimitKeyState.TRIPPED]);
+});
+
+const badJobs: [string, (n: number) => boolean, priority: string][] = [
+  ["one job in five", (n) => n % 5 === 0, ""],
+  ["the first ten jobs", (n) => n < 10, ""],
+  ["the first ten jobs, which have a higher priority,", (n) => n < 10, "critical"],
+];
+
+for (const slots of [1, 7, 100])
+  test.each(badJobs)(`%s of a healthy key can fail for good with ${slots} at a time`, (_, isBad, priority) => {
+    const pool = new Pool(slots);
+    pool.fails = ({ n }) => isBad(n);
+    const numbers = Array.from({ length: 500 }, (_, n) => n);
+    pool.add(numbers.length, (n) => jobOf("acme", n, isBad(n) ? priority : ""));
+    pool.start();
+    pool.runFor(10 * minuteMs);
+    const numbersOf = (calls: Call[]) => calls.map(({ n }) => n).sort((a, b) => a - b);
+    expect(numbersOf(pool.completed)).toEqual(numbers.filter((n) => !isBad(n)));
+    expect(numbersOf(pool.dead)).toEqual(numbers.filter(isBad));
+  });
+
+test("a key that has only bad jobs gives up after a day", () => {
+  const pool = new Pool(3);
+  pool.fails = () => true;
+  pool.add(10, (n) => jobOf("acme", n));
+  pool.start();
+  pool.runFor(24 * 60 * minuteMs);
+  expect(pool.dead).toEqual([]);
+  pool.runFor(31 * minuteMs);
+  expect(pool.dead).toHaveLength(10);
+});

@@ -1,0 +1,136 @@
+// The circuit breakers of limits in the model. `limits.ts` has the keys, which keep the state of their breakers.
+
+import { allKeys, fullConcurrency, type Key, pendingOf, sharedKeys, unitsUsed } from "./limits.js";
+import type { Job, State } from "./state.js";
+
+const hourMs = 3_600_000;
+
+export interface Breaker {
+  /** The first failures since the latest success. */
+  failures: number;
+  outage?: Outage;
+  /** The concurrency of a recovering key. */
+  recoveryUnits?: number;
+  /** Until when jobs have stepped aside for a better probe. */
+  asideUntilMs?: number;
+  forgetServingMs: number;
+}
+
+interface Outage {
+  sinceMs: number;
+  error: string;
+  /** The leases after this one are probes. */
+  fence: number;
+  probes: number;
+  probeMs: number;
+  /** The newest lease that a job may have had to be the next probe. */
+  fenceMax: number;
+  /** The leases of the jobs that have stepped aside most recently. */
+  aside: number[];
+}
+
+/** Returns a job's keys that have a breaker, each with the job's cost. */
+export function guardedUses(state: State, job: Job): { key: Key; cost: number }[] {
+  const shared = sharedKeys(state, job).map((key) => ({ key, cost: 1 }));
+  return [...job.uses, ...shared].filter(({ key }) => key.limit.settings.breaker);
+}
+
+export function optionsOf({ settings }: Key["limit"]) {
+  const { breaker, breakerFailures, breakerGiveUpMs } = settings;
+  if (!breaker) return { breaker: false, breakerFailures: 0, breakerGiveUpMs: 0 };
+  return { breaker, breakerFailures: breakerFailures || 5, breakerGiveUpMs: breakerGiveUpMs || 24 * hourMs };
+}
+
+/** Counts the error or the time limit of a job's handler, and returns whether it is part of an outage. */
+export function countFailure(state: State, job: Job, error: string): boolean {
+  let isExcused = false;
+  for (const { key } of guardedUses(state, job)) {
+    const { breakerFailures, breakerGiveUpMs } = optionsOf(key.limit);
+    const outage = key.breaker?.outage;
+    if (!outage && job.failedMs !== undefined) continue;
+    key.breaker ??= { failures: 0, forgetServingMs: 0 };
+    key.breaker.forgetServingMs = state.servingMs + hourMs;
+    if (outage) {
+      Object.assign(outage, { error, fenceMax: 0, aside: [] });
+      isExcused ||= state.nowMs - outage.sinceMs < breakerGiveUpMs;
+    } else if (++key.breaker.failures >= breakerFailures) {
+      const { nowMs, fences: fence } = state;
+      key.breaker.outage = { sinceMs: nowMs, error, fence, probes: 0, probeMs: nowMs + 5_000, fenceMax: 0, aside: [] };
+      key.breaker.recoveryUnits = undefined;
+    }
+  }
+  return isExcused;
+}
+
+/** Counts the ack of a job that is still active. */
+export function countSuccess(state: State, job: Job): void {
+  for (const { key, cost } of guardedUses(state, job)) {
+    const { breaker } = key;
+    if (!breaker || (breaker.outage && job.fence <= breaker.outage.fence)) continue;
+    const before = breaker.outage ? unitsUsed(state, key) : breaker.recoveryUnits;
+    const hasBacklog = pendingOf(state, key) > 0 || state.nowMs <= (breaker.asideUntilMs ?? 0);
+    const recoveryUnits = (before ?? Infinity) + cost;
+    const isRecovering = hasBacklog && recoveryUnits < fullConcurrency(key);
+    const forgetServingMs = state.servingMs + hourMs;
+    const { asideUntilMs } = breaker;
+    key.breaker = isRecovering ? { failures: 0, recoveryUnits, asideUntilMs, forgetServingMs } : undefined;
+  }
+}
+
+/** Makes a job that starts the probe of its tripped keys. */
+export function countStart(state: State, job: Job): void {
+  for (const { breaker } of guardedUses(state, job).map(({ key }) => key)) {
+    if (!breaker?.outage) continue;
+    const { outage } = breaker;
+    outage.probeMs = state.nowMs + ([10_000, 20_000, 40_000][outage.probes++] ?? 60_000);
+    outage.fenceMax = Infinity;
+    breaker.forgetServingMs = state.servingMs + hourMs;
+  }
+}
+
+/** Delays a job if one of its keys is looking for a probe that has gone longer without running. Returns whether it did. */
+export function stepAside(state: State, job: Job): boolean {
+  for (const { breaker } of guardedUses(state, job).map(({ key }) => key)) {
+    if (!breaker?.outage) continue;
+    const { outage } = breaker;
+    const isOver = state.nowMs >= (breaker.asideUntilMs ?? 0);
+    if (isOver && outage.aside.length > 0) outage.fenceMax = Math.max(outage.fenceMax, Math.min(...outage.aside));
+    if (isOver) outage.aside = [];
+    if (job.fence <= outage.fenceMax) continue;
+    if (isOver) breaker.asideUntilMs = state.nowMs + 100;
+    outage.aside.push(job.fence);
+    state.leaveLine(job);
+    job.state = "retrying";
+    job.dueMs = breaker.asideUntilMs;
+    return true;
+  }
+  return false;
+}
+
+/** Returns when each breaker is forgotten, in log time. */
+export function forgettings(state: State): { key: Key; atMs: number }[] {
+  return allKeys(state).flatMap((key) =>
+    key.breaker ? { key, atMs: key.breaker.forgetServingMs + state.pausedMs } : [],
+  );
+}
+
+export function shiftBreaker({ breaker }: Key, ms: number): void {
+  if (breaker?.asideUntilMs !== undefined) breaker.asideUntilMs += ms;
+  if (!breaker?.outage) return;
+  breaker.outage.sinceMs += ms;
+  breaker.outage.probeMs += ms;
+}
+
+export function breakerRecord({ breaker, limit }: Key) {
+  if (!breaker) return undefined;
+  const { failures, outage, recoveryUnits = 0 } = breaker;
+  return {
+    failures,
+    recoveryUnits,
+    error: outage?.error ?? "",
+    probes: outage?.probes ?? 0,
+    trippedAtMs: outage?.sinceMs,
+    nextProbeAtMs: outage?.probeMs,
+    givesUpAtMs: outage && outage.sinceMs + optionsOf(limit).breakerGiveUpMs,
+  };
+}
