@@ -272,6 +272,9 @@ test.runIf(await canMakeDisks())(
     await shop.add("orders");
     const { job_id, fence } = await shop.take("orders", 600);
     await shop.post("steps", { updates: [{ job_id, fence, park: "Two steps have the same name." }] });
+    await shop.call("PUT", "limits/crm", { queues: ["crm"], breaker: true, breaker_failures: 1 });
+    await shop.add("crm", { retry_base_delay: "10m" });
+    await shop.post(`fail/${(await shop.take("crm", 600)).job_id}`, { error: "connection refused" });
     await shop.add("video", { retry_backoff: "none" });
     // A worker that crashes is one that fetches a job and is never heard from again.
     for (let attempt = 0; attempt < 3; attempt++) await until(() => shop.take("video", 1).catch(() => undefined));
@@ -281,10 +284,12 @@ test.runIf(await canMakeDisks())(
       "CorvoQueueWithoutWorkers shop::forgotten",
       "CorvoJobsWaitingTooLong slow",
       "CorvoJobsParked shop::orders",
+      "CorvoBreakerTripped shop::crm",
       "CorvoBackupOld corvo",
       "CorvoCertificateExpiring corvo-tls",
       "CorvoSchedulerStalled corvo-single",
     );
+    await shop.post("limits/crm/reset");
     secure.renew(30);
     singleProcess.child.kill("SIGUSR2");
     await hanging;

@@ -330,6 +330,23 @@ tests:
         expr: *firing
         exp_samples: []
 
+  - name: one circuit breaker stays tripped across a failover, and another recovers after two minutes
+    interval: 1m
+    input_series:
+      - { series: 'up{job="corvo", instance="a"}', values: 1x20 }
+      - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x20 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="breaker_tripped", subject="crm"}', values: 1x3 stale }
+      - { series: 'corvo_condition{job="corvo", instance="b", kind="breaker_tripped", subject="crm"}', values: _x4 1x5 stale }
+      - { series: 'corvo_condition{job="corvo", instance="b", kind="breaker_tripped", subject="mail"}', values: _x4 1x2 stale }
+    promql_expr_test:
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="CorvoBreakerTripped", subject="crm"}', value: 1 }
+      - eval_time: 15m
+        expr: *firing
+        exp_samples: []
+
   - name: jobs die in a small queue, and rarely in a busy one
     interval: 1m
     input_series:

@@ -49,6 +49,11 @@ describe.each([oneShard, apart])("$name", (layout) => {
     ]);
     expect(await changes("POST", "/limits/api/keys", { key: "k", concurrency: 9 })).toEqual(["k concurrency:  > 9"]);
     expect(await changes("POST", "/limits/api/pause", { key: "k" })).toEqual(["k paused: false > true"]);
+    expect(await changes("PUT", "/limits/api", { queues: ["a", "b"], breaker: true, breaker_failures: 2 })).toEqual([
+      "breaker:  > true",
+      "breaker_failures:  > 2",
+      "breaker_give_up_ms:  > 86400000",
+    ]);
 
     expect(await changes("POST", "/queues/q/concurrency", { max: 3 })).toEqual(["max_concurrency:  > 3"]);
     expect(await changes("POST", "/queues/q/retention", { dead_ms: 0 })).toEqual(["retention.dead_ms:  > 0"]);

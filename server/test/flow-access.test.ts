@@ -86,6 +86,22 @@ describe.each(layouts)("$name", (layout) => {
     expect((await worker.take("debt")).job_id).toBe(second);
   });
 
+  it("only its own namespace hears of a tripped key", async () => {
+    const [acme, other] = [await clientOf(auth, "operator", "acme"), await clientOf(auth, "operator", "default")];
+    const worker = await clientOf(auth, "worker", "acme");
+    await acme.call("PUT", "limits/crm", { queues: ["outage"], breaker: true, breaker_failures: 1 });
+    const id = await worker.add("outage");
+    await worker.take("outage");
+    await worker.post(`fail/${id}`, { error: "refused" });
+    const trippedFor = async (client: typeof acme) => {
+      const { conditions = [] } = (await client.post("live", { topics: ["overview"] })).json;
+      return conditions.filter(({ kind }: { kind: string }) => kind === "breaker_tripped");
+    };
+    expect(await trippedFor(acme)).toMatchObject([{ subject: "crm", example: "refused" }]);
+    expect(await trippedFor(other)).toEqual([]);
+    expect((await worker.post("limits/crm/reset")).status).toBe(403);
+  });
+
   it("lists with commas do not get around the limit of 100 queues in a request for demand", async () => {
     const { json } = await auth.server.rest.get(`demand?queues=${Array(101).fill("q").join(",")}`, admin);
     expect(json.reason).toBe("TOO_LARGE");

@@ -64,7 +64,7 @@ const schedule = async () => {
 };
 const limit = async () => {
   const name = fresh();
-  await rest.call("PUT", `limits/${name}`, { queues: ["q"] });
+  await rest.call("PUT", `limits/${name}`, { queues: ["q"], breaker: true });
   return { name };
 };
 
@@ -126,6 +126,8 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   DestroyQueues: async () => ({ pattern: "unused.*", confirm: "unused.*" }),
   PauseLimitKey: limit,
   ResumeLimitKey: limit,
+  ProbeLimitKey: limit,
+  ResetLimitKey: limit,
   SetGroupWeight: () => ({ name: fresh(), group: "g", weight: 2 }),
   SetRole: role,
   AssignRole: async () => {

@@ -3,6 +3,7 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { LimitService } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
@@ -22,6 +23,7 @@ const needs = {
   queues: access(QueueService.method.listQueues),
   errors: access(StatsService.method.listErrorGroups),
   jobs: access(SearchService.method.searchJobs),
+  limits: access(LimitService.method.listLimits),
   budgets: access(BudgetService.method.listBudgets),
   usage: access(BudgetService.method.getUsageSummary),
   webhooks: access(WebhookService.method.listWebhooks),

@@ -103,6 +103,8 @@ export const targets = new Map([
   target(limits.setLimitKey, limitKey),
   target(limits.pauseLimitKey, limitKey),
   target(limits.resumeLimitKey, limitKey),
+  target(limits.probeLimitKey, limitKey),
+  target(limits.resetLimitKey, limitKey),
   target(schedules.putSchedule, schedule),
   target(schedules.deleteSchedule, schedule),
   target(schedules.pauseSchedule, schedule),
@@ -243,7 +245,10 @@ function limit(reader: Reader, { name }: Named): Setting[] {
 
 function limitKey(reader: Reader, { name, key }: Named & { key: string }): Setting[] {
   const message = query(reader, limits.listLimitKeys, { name, key })?.keys[0];
-  const values = { paused: message?.state === LimitKeyState.PAUSED };
+  const values = {
+    paused: message?.state === LimitKeyState.PAUSED,
+    tripped: message?.breaker?.trippedAt !== undefined,
+  };
   return [{ ...named(reader, "key of a limit", name), part: key, message, values }];
 }
 

@@ -50,6 +50,9 @@ const kinds = new Map([
     rate: limit.rate || undefined,
     period_ms: limit.rate > 0 ? limit.periodMs : undefined,
     burst: limit.burstIsSet ? limit.burst : undefined,
+    breaker: limit.breaker || undefined,
+    breaker_failures: limit.breakerFailures || undefined,
+    breaker_give_up_ms: limit.breakerGiveUpMs || undefined,
   })),
   kind(LimitKeySchema, ({ own }) => ({
     concurrency: own?.concurrency,

@@ -32,10 +32,11 @@ function healthy(): Server {
   const [first, second] = [group(), group()];
   const queue = { name: "mail", pending: 1, dead: 0, parked: 0, readySinceMs: nowMs };
   Object.assign(queue, { enqueuedPerSecond: 0, startedPerSecond: 0 });
-  const data = { groups: [], counts: [], budgets: [], webhooks: [], held: [], trend: [], archive: {} };
+  const data = { groups: [], counts: [], budgets: [], tripped: [], webhooks: [], held: [], trend: [], archive: {} };
   const reads = {
     counts: () => data.counts,
     budgets: () => data.budgets,
+    trippedLimits: () => data.tripped,
     webhooks: () => data.webhooks,
     heldJobs: () => data.held,
     pendingTrend: () => data.trend,
@@ -156,6 +157,11 @@ const cases: [Kind, fault: (server: Server) => unknown, says: string][] = [
   [Kind.DYING, (s) => failed(s, FailureKind.HANDLER, 2), "2 jobs died in queue mail in the last hour (1 still dead)"],
   [Kind.GROWING, (s) => set(s.queue, { pending: 200, enqueuedPerSecond: 1 }) && s.data.trend.push(9, 200), "9 to 200"],
   [Kind.JOBS_WAITING, (s) => waitsFor(s, 11), "waiting for 11m"],
+  [
+    Kind.BREAKER_TRIPPED,
+    (s) => s.data.tripped.push({ name: "crm", namespace: "", key: "acme", keys: 3, probeMs: s.nowMs + 4500 }),
+    'limit crm has tripped for key "acme" and 2 other keys, and the next probe is in 5s',
+  ],
   [Kind.BUDGET_EXCEEDED, (s) => s.data.budgets.push({ exceeded: true, scope: "global", spentUsd: 5 }), "5.00 USD"],
   [Kind.WEBHOOK_FAILING, (s) => s.data.webhooks.push({ id: "w", enabled: true, dead: 1 }), "1 delivery to webhook w"],
   [

@@ -3,7 +3,7 @@
 import { ReasonCode } from "@corvo/engine";
 import { ConditionKind as Kind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
-import { plural, shortDuration } from "@corvo/protocol";
+import { plural, quoted, shortDuration } from "@corvo/protocol";
 import { freeMemory } from "./free-memory.js";
 import { error, type JobsRow, type Queue, warning } from "./row.js";
 import { webhookRows } from "./webhooks.js";
@@ -170,6 +170,23 @@ export const namespaceRows: readonly JobsRow[] = [
     },
     remedy: "start more workers for its queues, or delete jobs that you do not need",
     runbook: "docs/operations/troubleshooting.md#jobs-are-rejected",
+  },
+  {
+    kind: Kind.BREAKER_TRIPPED,
+    severity: warning,
+    area: "limits",
+    needs: "limits",
+    find: ({ reads, nowMs }) =>
+      reads.trippedLimits().map(({ name, namespace, key, keys, pending, error: example, trippedMs, probeMs }) => {
+        const subject = namespace === "" ? name : `${namespace}::${name}`;
+        const forKey = key === "" ? "" : ` for key ${quoted(key)}`;
+        const others = keys === 1 ? "" : ` and ${plural(keys - 1, "other key")}`;
+        const probe = probeMs > nowMs ? `in ${shortDuration(Math.ceil((probeMs - nowMs) / 1000) * 1000)}` : "due";
+        const message = `the circuit breaker of limit ${subject} has tripped${forKey}${others}, and the next probe is ${probe}`;
+        return { subject, message, example, sinceMs: trippedMs, jobs: pending };
+      }),
+    remedy: "check the service that the jobs call; they continue by themselves when it is back",
+    runbook: "docs/operations/troubleshooting-jobs.md#a-circuit-breaker-has-tripped",
   },
   {
     kind: Kind.BUDGET_EXCEEDED,

@@ -71,7 +71,7 @@ export interface Node extends NodeDeps {
 /** A row about jobs. It is evaluated for each caller, and by each shard's leader for the log and the metrics. */
 export interface JobsRow<Source = Jobs> extends Row<Source> {
   /** The part of the overview that a caller must be allowed to see. */
-  needs: "cluster" | "queues" | "errors" | "jobs" | "budgets" | "webhooks";
+  needs: "cluster" | "queues" | "errors" | "jobs" | "limits" | "budgets" | "webhooks";
 }
 
 /** The jobs of one shard, as one caller sees them. */

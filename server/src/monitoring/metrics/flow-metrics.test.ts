@@ -4,7 +4,7 @@ import { Registry } from "prom-client";
 import { expect, test } from "vitest";
 import { flowMetrics } from "./flow-metrics.js";
 
-const keys = { open: 1, full: 0, rate_limited: 0, paused: 0 };
+const keys = { open: 1, full: 0, rate_limited: 0, paused: 0, tripped: 0 };
 const rows = { keys: 1, groups: 0, nodes: 0, jobs: 0, uses: 0 };
 
 function replica(namespace: string, limits: number, serving: boolean) {

@@ -54,7 +54,7 @@ export function flowMetrics(registry: Registry, replicas: readonly MeasuredRepli
   });
   new Gauge({
     name: "corvo_limit_keys",
-    help: "Number of each limit's keys that are in use, by state: open, full, rate_limited or paused. Only the leader reports this.",
+    help: "Number of each limit's keys that are in use, by state: open, full, rate_limited, paused or tripped. Only the leader reports this.",
     labelNames: ["limit", "state"],
     registers,
     collect: byLimit((metric, limit, { keys }) => {
