@@ -326,7 +326,7 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "limit list, set, show, keys, pause, resume, delete",
+    command: "limit list, set, show, keys, pause, resume, probe, reset, delete",
     cases: [
       { line: "limit list", given: aLimit, out: /^LIMIT +CONCURRENCY +RATE +IN USE +PENDING/ },
       { line: "limit list -o name", given: aLimit, out: /^\{queue\}$/m },
@@ -340,6 +340,8 @@ export const more: readonly CliRow[] = [
       { line: "limit keys {queue}", given: aLimit, out: /^acme +open +1 +0\/2/m },
       { line: "limit pause {queue} --key acme", given: aLimit, out: /paused until you run corvo limit resume/ },
       { line: "limit resume {queue} --key acme", given: aLimit, out: "Limit {queue}, key acme: resumed\n" },
+      { line: "limit probe {queue} --key acme", given: aLimit, code: 5, err: /has no circuit breaker/ },
+      { line: "limit reset {queue}", given: aLimit, code: 2, err: /pass the key to reset with --key/ },
       { line: "limit delete {queue}", given: aLimit, code: 5, err: /unfinished job/ },
     ],
   },

@@ -67,6 +67,34 @@ test("explain names the limit and its holders, and its remedies let the job star
   expect(await run("limit pause tenant")).toMatchObject({ code: 2, err: expect.stringContaining("with --key") });
 });
 
+test("a circuit breaker keeps its options, shows its outage, and can be probed, reset and removed", async () => {
+  await server.rest.post("queues/crm/concurrency", { max: 100 });
+  expect(await corvo("limit set crm --queues crm --breaker")).toContain(
+    "unlimited with a circuit breaker for each key",
+  );
+  await corvo("limit set crm --breaker-failures 1");
+  await corvo("limit set crm --breaker-give-up 2h");
+  await corvo("limit set crm --concurrency 9");
+  expect(await corvo("limit show crm")).toMatch(/^Breaker: +trips after 1 failure, and gives up after 2h$/m);
+
+  const [first, second] = [await corvo("enqueue crm -o name"), await corvo("enqueue crm -o name")];
+  await corvo("enqueue crm --use crm:acme --delay 1h");
+  await server.rest.take("crm");
+  await server.rest.post(`fail/${first}`, { error: "connection refused" });
+  const { out, err } = await run("limit keys crm");
+  expect(out).toMatch(/^\(none\) +tripped +1 /m);
+  expect(err).toMatch(/\(none\) tripped .*"connection refused"/);
+  const remedy = /corvo (limit probe .*)/.exec(await corvo(`explain ${second}`))![1];
+  expect(await corvo(remedy)).toContain("the next job can start as a probe");
+  expect(await corvo("queue demand crm -o name")).toBe("1");
+  expect(await corvo("limit reset crm --key=")).toContain("circuit breaker reset");
+  expect(await corvo("limit probe crm --key=")).toContain("not tripped");
+
+  expect(await corvo("limit set crm --no-breaker")).toContain("updated: 9 at a time for each key");
+  for (const flags of ["--no-breaker --breaker-failures 2", "--key acme --breaker", "--breaker-give-up 0s"])
+    expect((await run(`limit set crm ${flags}`)).code).toBe(2);
+});
+
 test("jobs and schedules get their flow from the flags, and a merge is reported", async () => {
   for (const name of ["host", "tokens"]) await corvo(`limit set ${name} --queues docs --concurrency 9`);
   const flags =

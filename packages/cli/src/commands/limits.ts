@@ -33,6 +33,11 @@ function capacityText(capacity: Capacity): string {
   return parts.filter(Boolean).join(", ") || "unlimited";
 }
 
+type BreakerOptions = Pick<Limit, "breaker" | "breaker_failures" | "breaker_give_up_ms">;
+
+const breakerText = ({ breaker_failures = 0, breaker_give_up_ms = 0 }: BreakerOptions): string =>
+  `trips after ${plural(breaker_failures, "failure")}, and gives up after ${shortDuration(breaker_give_up_ms)}`;
+
 /** Names a limit's key in a message. */
 const keyText = (name: unknown, key: unknown): string => `Limit ${name}, ${key ? `key ${key}` : "jobs without a key"}`;
 
@@ -41,7 +46,7 @@ const listLimits = rpcCommand("listLimits", {
   summary: "list the limits that apply per key, and how many jobs are waiting for them",
   examples: ["corvo limit list"],
   notes: [
-    "CONCURRENCY and RATE apply to each key separately. IN USE is the sum of the units that running jobs use over all keys. FULL and PAUSED count the keys whose jobs cannot start; list them with corvo limit keys.",
+    "CONCURRENCY and RATE apply to each key separately. IN USE is the sum of the units that running jobs use over all keys. FULL, PAUSED and TRIPPED count the keys whose jobs cannot start; list them with corvo limit keys.",
   ],
   table: (session) => ({
     empty: "No limits. Create one: corvo limit set tenant --queues emails.send --concurrency 5",
@@ -59,6 +64,12 @@ const listLimits = rpcCommand("listLimits", {
         value: (row) => row.paused_keys,
         paint: (text, row) => (row.paused_keys > 0 ? session.colors.yellow(text) : text),
       },
+      {
+        title: "TRIPPED",
+        value: (row) => (row.breaker ? (row.tripped_keys ?? 0) : "-"),
+        right: true,
+        paint: (text, row) => (row.tripped_keys ? session.colors.yellow(text) : text),
+      },
       { title: "QUEUES", value: (row) => queuesOf(row).join(","), cut: true },
     ],
   }),
@@ -73,6 +84,7 @@ const set: CommandSpec = {
   examples: [
     "corvo limit set tenant --queues summarize --concurrency 5",
     "corvo limit set tokens --queues summarize,translate --rate 90000 --period 1m",
+    "corvo limit set crm --queues crm.sync --breaker",
     "corvo limit set tenant --key acme --concurrency 20",
     "corvo limit set tenant --key acme --reset",
   ],
@@ -102,6 +114,19 @@ const set: CommandSpec = {
         "maximum number of units of --rate that a key can save up while no jobs use it, and then use at once. Pass 0 for the default, which is what --rate allows in 100ms",
     },
     {
+      flags: "--breaker",
+      description: "give each key a circuit breaker, so that its jobs wait out an outage without using up attempts",
+    },
+    { flags: "--no-breaker", description: "remove the circuit breaker" },
+    {
+      flags: "--breaker-failures <n>",
+      description: "number of jobs that must fail in a row to trip the circuit breaker (default: 5)",
+    },
+    {
+      flags: "--breaker-give-up <duration>",
+      description: "how long a key can stay tripped before its failures use attempts again (default: 24h)",
+    },
+    {
       flags: "--key <key>",
       mayBeEmpty: true,
       description: "change only this key, for example for a customer on a larger plan",
@@ -122,7 +147,11 @@ const set: CommandSpec = {
     const key = flagValue(flags, "key");
     if (flags.reset && key === undefined) throw usageFailure("--reset needs --key");
     const changes = readCapacity(flags);
-    if (Object.keys(changes).length === 0 && flags.queues === undefined && flags.pattern === undefined && !flags.reset)
+    const changesBreaker = Object.keys(readBreaker(flags)).length > 0;
+    if (changesBreaker && key !== undefined)
+      throw usageFailure("a circuit breaker belongs to the whole limit", "leave out --key");
+    const changesQueues = flags.queues !== undefined || flags.pattern !== undefined;
+    if (Object.keys(changes).length === 0 && !changesBreaker && !changesQueues && !flags.reset)
       throw usageFailure("there is nothing to set", `for example corvo limit set ${name} --concurrency 5`);
     await (key === undefined ? setLimit(session, name, changes, flags) : setKey(session, name, key, changes, flags));
   },
@@ -140,6 +169,19 @@ function readCapacity(flags: Flags): Capacity {
   capacity.period_ms = Math.ceil(durationFlagMs("--period", period));
   if (capacity.period_ms >= 1 && capacity.period_ms <= 86_400_000) return capacity;
   throw usageFailure(`--period "${period}" must be between 1ms and 24h`);
+}
+
+/** Returns only the values that the user passed. An option of the circuit breaker also switches it on. */
+function readBreaker(flags: Flags): BreakerOptions {
+  const options: BreakerOptions = {};
+  const [failures, giveUp] = [flagValue(flags, "breakerFailures"), flagValue(flags, "breakerGiveUp")];
+  if (failures !== undefined) options.breaker_failures = integerFlag("--breaker-failures", failures, 1, 1_000_000);
+  if (giveUp !== undefined) options.breaker_give_up_ms = Math.ceil(durationFlagMs("--breaker-give-up", giveUp));
+  if (options.breaker_give_up_ms === 0) throw usageFailure("--breaker-give-up must be longer than 0");
+  const hasOptions = Object.keys(options).length > 0;
+  if (flags.breaker !== false) return flags.breaker || hasOptions ? { ...options, breaker: true } : {};
+  if (hasOptions) throw usageFailure("--no-breaker cannot be used together with the circuit breaker's options");
+  return { breaker: false, breaker_failures: undefined, breaker_give_up_ms: undefined };
 }
 
 /** The API replaces all values at once, so this adds the current values. The period and the burst go with the rate. */
@@ -162,6 +204,7 @@ async function setLimit(session: Session, name: string, changes: Capacity, flags
     await guardQueueName(session, queue, `corvo limit set ${name} --queues ${queues.join(",")}`);
   }
   const { concurrency, rate, period_ms, burst, burst_is_set } = before ?? {};
+  const { breaker, breaker_failures, breaker_give_up_ms } = before ?? {};
   const current = {
     concurrency,
     rate,
@@ -174,15 +217,18 @@ async function setLimit(session: Session, name: string, changes: Capacity, flags
     queues,
     patterns,
     ...capacity,
+    ...{ breaker, breaker_failures, breaker_give_up_ms },
+    ...readBreaker(flags),
     expected_version: before?.version,
     request_id: flags.requestId,
   };
   const response = await session.client.call("putLimit", request);
   const done = `Limit ${name} ${before ? "updated" : "created"}`;
+  const withBreaker = response.body.breaker ? " with a circuit breaker" : "";
   session.printChange(
     response,
     name,
-    `${done}: ${capacityText(response.body)} for each key, in ${queuesOf(request).join(", ")}`,
+    `${done}: ${capacityText(response.body)}${withBreaker} for each key, in ${queuesOf(request).join(", ")}`,
   );
   if (patterns?.some((one) => !before?.patterns?.includes(one)))
     session.hint("the limit applies to every job in the matching queues, including those that are already waiting");
@@ -215,13 +261,15 @@ const show = rpcCommand("getLimit", {
   summary: "show a limit and its current usage",
   examples: ["corvo limit show tenant"],
   print(limit, session) {
+    const tripped = limit.breaker ? `, ${limit.tripped_keys ?? 0} tripped` : "";
     session.lines([
       `Limit:     ${limit.name}`,
       `Capacity:  ${capacityText(limit)} for each key`,
+      ...(limit.breaker ? [`Breaker:   ${breakerText(limit)}`] : []),
       `Queues:    ${queuesOf(limit).join(", ")}`,
       `In use:    ${plural(limit.units_used, "unit")}`,
       `Pending:   ${plural(limit.pending, "job")}`,
-      `Keys:      ${limit.open_keys} open, ${limit.full_keys} full, ${limit.paused_keys} paused`,
+      `Keys:      ${limit.open_keys} open, ${limit.full_keys} full, ${limit.paused_keys} paused${tripped}`,
       `Started:   ${plural(limit.starts, "attempt")}`,
     ]);
     if (limit.pending > 0) session.hint(`see who is waiting: corvo limit keys ${limit.name}`);
@@ -236,8 +284,8 @@ const keys = rpcCommand("listLimitKeys", {
   summary: "list a limit's keys that have the most pending jobs, and each key's running jobs",
   examples: ["corvo limit keys tenant", "corvo limit keys tenant --key acme"],
   notes: [
-    "The STATE column shows 'open' if a key's jobs can start. Otherwise it shows 'full', 'rate_limited' or 'paused', and OPENS says when that changes, if the time is known. HOLDERS lists up to 10 running jobs with their workers.",
-    "A key is listed only while it has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.",
+    "The STATE column shows 'open' if a key's jobs can start. Otherwise it shows 'full', 'rate_limited', 'paused' or 'tripped', and OPENS says when the next job can start, if the time is known. HOLDERS lists up to 10 running jobs with their workers.",
+    "A key is listed only while it has unfinished jobs, its own capacity, a pause, recent failures, or a rate limit that has not recovered yet.",
   ],
   table: (session) => ({
     empty: "No keys are in use",
@@ -261,7 +309,12 @@ const keys = rpcCommand("listLimitKeys", {
       { title: "HOLDERS", value: holdersText, cut: true },
     ],
   }),
-  after({ sampled }, { session }) {
+  after({ keys: listed, sampled }, { session }) {
+    for (const { key, breaker } of listed)
+      if (breaker?.tripped_at) {
+        const since = session.time(breaker.tripped_at);
+        session.note(`${key || "(none)"} tripped ${since}; its latest error is ${JSON.stringify(breaker.error ?? "")}`);
+      }
     if (sampled) session.note("note: the limit has so many keys that only some were ranked; use --key to see one");
   },
 });
@@ -271,6 +324,16 @@ const keyFlag = (verb: string) => ({
   optional: true,
   description: `key to ${verb}; leave it out for a limit that jobs use without a key`,
 });
+
+/** Someone who leaves out the key probably means all jobs, and the empty key stands only for those without a key. */
+async function requireNoKeys(session: Session, name: string, verb: string, ...hints: string[]): Promise<void> {
+  const found = await session.client.call("listLimitKeys", { name, limit: 2 });
+  if (found.body.keys.some((one) => one.key !== ""))
+    throw usageFailure(
+      `jobs use the limit ${name} with keys, so pass the key to ${verb} with --key`,
+      [`list the keys: corvo limit keys ${name}`, ...hints].join("   ·   "),
+    );
+}
 
 const pause = rpcCommand("pauseLimitKey", {
   command: "pause <name>",
@@ -283,14 +346,8 @@ const pause = rpcCommand("pauseLimitKey", {
   },
   async prepare({ session, request: { name, key, duration_ms } }) {
     if (duration_ms === 0) throw usageFailure("--for must be longer than 0", "leave it out to pause until you resume");
-    if (key !== undefined) return;
-    // Someone who leaves out the key probably wants to stop all jobs, which a pause of the empty key would not do.
-    const found = await session.client.call("listLimitKeys", { name, limit: 2 });
-    if (found.body.keys.some((one) => one.key !== ""))
-      throw usageFailure(
-        `jobs use the limit ${name} with keys, so pass the key to pause with --key`,
-        `list the keys: corvo limit keys ${name}   ·   stop all jobs of a queue: corvo queue pause QUEUE`,
-      );
+    if (key === undefined)
+      await requireNoKeys(session, String(name), "pause", "stop all jobs of a queue: corvo queue pause QUEUE");
   },
   success: ({ opens_at: until }, { request: { name, key } }) =>
     `${keyText(name, key)}: paused until ${until ?? "you run corvo limit resume"}`,
@@ -308,8 +365,32 @@ const resume = rpcCommand("resumeLimitKey", {
   },
 });
 
+const probe = rpcCommand("probeLimitKey", {
+  command: "probe <name>",
+  summary: "let one job of a tripped key start now, to find out whether the outage is over",
+  examples: ["corvo limit probe crm --key acme", "corvo limit probe mail"],
+  overrides: { key: keyFlag("probe") },
+  async prepare({ session, request: { name, key } }) {
+    if (key === undefined) await requireNoKeys(session, String(name), "probe");
+  },
+  success: ({ breaker }, { request: { name, key } }) =>
+    `${keyText(name, key)}: ${breaker?.tripped_at ? "the next job can start as a probe" : "not tripped"}`,
+});
+
+const reset = rpcCommand("resetLimitKey", {
+  command: "reset <name>",
+  summary: "reset the circuit breaker of a key, so that all its jobs can start at once",
+  examples: ["corvo limit reset crm --key acme", "corvo limit reset mail"],
+  notes: ["To spare a service that has only just recovered, use corvo limit probe, which starts the jobs gradually."],
+  overrides: { key: keyFlag("reset") },
+  async prepare({ session, request: { name, key } }) {
+    if (key === undefined) await requireNoKeys(session, String(name), "reset");
+  },
+  success: (_, { request: { name, key } }) => `${keyText(name, key)}: circuit breaker reset`,
+});
+
 export const limitGroup: CommandGroup = {
   name: "limit",
-  summary: "manage concurrency and rate limits that apply to each key, such as a customer",
-  subcommands: [listLimits, show, set, keys, pause, resume, declared("limit delete")],
+  summary: "manage concurrency limits, rate limits and circuit breakers that apply to each key, such as a customer",
+  subcommands: [listLimits, show, set, keys, pause, resume, probe, reset, declared("limit delete")],
 };
