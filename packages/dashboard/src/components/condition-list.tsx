@@ -16,6 +16,7 @@ function destination({ kind, area, subject, errorGroup }: Condition): [action: s
   if (errorGroup !== "") return ["View error", withQuery("failures", { group: errorGroup })];
   if (kind === ConditionKind.PARKED) return ["View errors", withQuery("workflows", { queue: subject })];
   if (area === "queues") return ["View queue", at("queues", subject)];
+  if (area === "limits") return ["View limit", subject.includes("::") ? "limits" : at("limits", subject)];
   if (area === "budgets") return ["View budgets", "cost"];
   if (area === "holds") return ["View inbox", "inbox"];
   if (area === "webhooks") return ["View webhooks", "webhooks"];

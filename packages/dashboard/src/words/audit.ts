@@ -50,6 +50,8 @@ const phrases: readonly (readonly [rpc: string, route: string, text: string])[] 
   ["SetLimitKey", "POST limits/*/keys", "Override limit for one key"],
   ["PauseLimitKey", "POST limits/*/pause", "Pause one key of limit"],
   ["ResumeLimitKey", "POST limits/*/resume", "Resume one key of limit"],
+  ["ProbeLimitKey", "POST limits/*/probe", "Probe one key of limit"],
+  ["ResetLimitKey", "POST limits/*/reset", "Reset circuit breaker for one key of limit"],
   ["SetNamespaceRateLimit", "PUT namespaces/*/rate-limit", "Set namespace rate limit"],
   ["DestroyQueue", "DELETE queues/*", "Delete queue"],
   ["PauseQueues", "POST queues/-/patterns/*/pause", "Pause matching queues"],

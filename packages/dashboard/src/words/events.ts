@@ -41,6 +41,8 @@ const titles: Readonly<Record<string, readonly [title: string, tone: StateName]>
   resumed: ["Resumed", "pending"],
   signalled: ["Signal received", "active"],
   priority_changed: ["Priority changed", "pending"],
+  breaker_tripped: ["Circuit breaker tripped", "held"],
+  breaker_recovered: ["Circuit breaker recovered", "completed"],
   batch_completed: ["Batch completed", "completed"],
 };
 

@@ -17,18 +17,21 @@ export function rateText({ rate, periodMs }: Capacity): string {
 }
 
 /** Formats a capacity, like `5 at a time and 10 per second`. */
-export function capacityText(capacity: Capacity): string {
+export function capacityText(capacity: Capacity & { breaker?: boolean }): string {
   const parts = [capacity.concurrency > 0 && `${exact(capacity.concurrency)} at a time`, rateText(capacity)];
-  return parts.filter(Boolean).join(" and ") || "unlimited";
+  const text = parts.filter(Boolean).join(" and ") || "unlimited";
+  return capacity.breaker ? `${text}, with a circuit breaker` : text;
 }
 
 /** Returns the name under which a key is shown. Jobs that use a limit without a key share the empty key. */
 export const keyName = (key: string): string => (key === "" ? "(no key)" : key);
 
 /** Says how many of a limit's keys keep their jobs waiting, like `2 keys full, 1 paused`. It is empty if none do. */
-export function closedKeysText({ fullKeys, pausedKeys }: { fullKeys: bigint; pausedKeys: bigint }): string {
-  if (fullKeys === 0n) return pausedKeys === 0n ? "" : `${count(pausedKeys, "key")} paused`;
-  return `${count(fullKeys, "key")} full${pausedKeys === 0n ? "" : `, ${exact(pausedKeys)} paused`}`;
+export function closedKeysText(limit: Record<"trippedKeys" | "fullKeys" | "pausedKeys", bigint>): string {
+  return Object.entries({ tripped: limit.trippedKeys, full: limit.fullKeys, paused: limit.pausedKeys })
+    .filter(([, keys]) => keys > 0n)
+    .map(([state, keys], i) => `${i === 0 ? count(keys, "key") : exact(keys)} ${state}`)
+    .join(", ");
 }
 
 /** Returns a sequence's mode as the API and the CLI write it, like `replace`. */

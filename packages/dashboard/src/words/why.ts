@@ -34,6 +34,9 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
     case Code.LIMIT: {
       const which = `limit ${reason.name}${reason.key && ` for ${reason.key}`}`;
       if (detail === "paused") return `${which} is paused${left && ` for ${left}`}`;
+      if (detail === "tripped")
+        return `${which} has tripped${since && ` at ${since}`}${left && `, next probe in ${left}`}`;
+      if (detail === "recovering") return `${which} is recovering from an outage, ${exact(limit)} at a time for now`;
       if (detail === "rate_limited") return `${which} has used up its rate${left && `, opens in ${left}`}`;
       return `${which} ${current < limit ? "is saving room for a job with a high cost" : "is full"}`;
     }

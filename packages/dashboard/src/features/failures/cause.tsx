@@ -17,6 +17,7 @@ import { jobsWhere } from "../../words/addresses.js";
 import { exactly, keyText } from "../../words/conditions.js";
 import { exact } from "../../words/numbers.js";
 import { failureWords } from "../../words/workflows.js";
+import { BreakerOffer } from "./breaker-offer.js";
 import { Messages } from "./messages.js";
 import { NextSteps } from "./next-steps.js";
 
@@ -44,6 +45,7 @@ export function Cause({ group, isChosen }: { group: ErrorGroup; isChosen: boolea
             </Link>
           </div>
           <NextSteps group={group} />
+          <BreakerOffer group={group} />
         </div>
       </section>
       <section className="band beside" aria-label="Latest error and note">

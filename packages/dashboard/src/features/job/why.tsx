@@ -27,7 +27,7 @@ import { clock, msOf, withLocalTimes } from "../../words/time.js";
 import { shown } from "../../words/untrusted.js";
 import { firstLine, reasonText } from "../../words/why.js";
 import { rollbackText } from "../../words/workflows.js";
-import { resumeKey } from "../limits/calls.js";
+import { probeKey, resumeKey } from "../limits/calls.js";
 import { resume } from "../queue/calls.js";
 import { OpenSteps, UnreadSignals } from "../steps/open-steps.js";
 import type { JobSteps } from "../steps/use-steps.js";
@@ -155,6 +155,15 @@ function Remedy({ reason, queue }: { reason: ExplainReason; queue: string }) {
         onClick={() => void act(resumeKey(name, key, pauseId), { done: `Resumed ${keyName(key)}` })}
       >
         Resume key
+      </ActionButton>
+    );
+  if (remedy?.action === RemedyAction.PROBE_LIMIT)
+    return (
+      <ActionButton
+        call={probeKey(name, key)}
+        onClick={() => void act(probeKey(name, key), { done: `Probing ${keyName(key)}` })}
+      >
+        Probe now
       </ActionButton>
     );
   if (code === Code.LIMIT)

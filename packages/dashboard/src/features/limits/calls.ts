@@ -13,6 +13,19 @@ export interface CapacityValues {
   burst?: number;
 }
 
+/** The options of a circuit breaker that the user has entered. */
+export interface BreakerValues {
+  breaker?: boolean;
+  breakerFailures?: number;
+  breakerGiveUpMs?: bigint;
+}
+
+const breakerFlags = ({ breaker, breakerFailures, breakerGiveUpMs }: BreakerValues) => [
+  ...[...flag("breaker", breaker), ...flag("no-breaker", breaker === false)],
+  ...flag("breaker-failures", breakerFailures),
+  ...flag("breaker-give-up", breakerGiveUpMs === undefined ? "" : `${breakerGiveUpMs}ms`),
+];
+
 const capacityFlags = ({ concurrency, rate, periodMs, burst }: CapacityValues) => [
   ...[...flag("concurrency", concurrency), ...flag("rate", rate)],
   ...[...flag("period", periodMs === undefined ? "" : `${periodMs}ms`), ...flag("burst", burst)],
@@ -21,7 +34,12 @@ const capacityFlags = ({ concurrency, rate, periodMs, burst }: CapacityValues) =
 /** `flag` would leave out the empty key, and the command would then change the whole limit. */
 const keyFlag = (key: string) => (key === "" ? [{ words: ["--key="] }] : flag("key", key));
 
-export function putLimit(name: string, queues: string[], values: CapacityValues, patterns: string[] = []) {
+export function putLimit(
+  name: string,
+  queues: string[],
+  values: CapacityValues & BreakerValues,
+  patterns: string[] = [],
+) {
   // The command keeps the values that it is not given, so it names the empty values too.
   const { concurrency = 0, rate = 0 } = values;
   const all = { concurrency, rate, ...(rate > 0 && { periodMs: values.periodMs ?? 1000n, burst: values.burst ?? 0 }) };
@@ -32,6 +50,7 @@ export function putLimit(name: string, queues: string[], values: CapacityValues,
     ...flag("queues", queues.join(",")),
     ...flag("pattern", patterns.join(",")),
     ...capacityFlags(all),
+    ...breakerFlags(values),
   );
   return call(
     method.putLimit,
@@ -59,3 +78,9 @@ export const pauseKey = (name: string, key: string, minutes: number) =>
 
 export const resumeKey = (name: string, key: string, pauseId: string) =>
   call(method.resumeLimitKey, { name, key, pauseId }, corvo("limit", "resume", name, ...keyFlag(key)));
+
+export const probeKey = (name: string, key: string) =>
+  call(method.probeLimitKey, { name, key }, corvo("limit", "probe", name, ...keyFlag(key)));
+
+export const resetKey = (name: string, key: string) =>
+  call(method.resetLimitKey, { name, key }, corvo("limit", "reset", name, ...keyFlag(key)));

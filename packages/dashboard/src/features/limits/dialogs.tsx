@@ -54,10 +54,52 @@ function useCapacityFields(first: calls.CapacityValues, empty: Record<CapacityFi
   return { fields, values: { concurrency, rate, periodMs, burst }, fault: names.map(faultOf).find(Boolean) };
 }
 
+const hourMs = 3_600_000;
+
+/** The switch for the circuit breaker, with its two options while it is on. */
+function useBreakerFields(edited: Limit | undefined, isOffered: boolean) {
+  const [isOn, setOn] = useState(isOffered || edited?.breaker === true);
+  const [failures, setFailures] = useState(String(edited?.breakerFailures || 5));
+  const [hours, setHours] = useState(String(Number(edited?.breakerGiveUpMs ?? 0) / hourMs || 24));
+  const giveUpMs = Math.round(Number(hours) * hourMs);
+  const failuresFault = /^[1-9]\d{0,5}$/.test(failures.trim()) ? undefined : "Enter a whole number from 1";
+  const hoursFault = giveUpMs >= 1 && Number(hours) <= 8784 ? undefined : "Enter a number above 0, up to 8784";
+  const fault = isOn ? (failuresFault ?? hoursFault) : undefined;
+  const fields = (
+    <>
+      <label className="row">
+        <input type="checkbox" className="check" checked={isOn} onChange={() => setOn(!isOn)} />
+        Circuit breaker: when a key's jobs keep failing, let them wait without using up their attempts
+      </label>
+      {isOn && (
+        <div className="pairs">
+          <TextField label="Failures in a row" value={failures} fault={failuresFault} onText={setFailures} />
+          <TextField label="Give up after (hours)" value={hours} fault={hoursFault} onText={setHours} />
+        </div>
+      )}
+    </>
+  );
+  const values: calls.BreakerValues =
+    isOn && !fault
+      ? { breaker: true, breakerFailures: Number(failures), breakerGiveUpMs: BigInt(giveUpMs) }
+      : { breaker: edited?.breaker ? false : undefined };
+  return { fields, values, fault };
+}
+
+interface LimitDialogProps {
+  edited?: Limit;
+  /** Proposes a circuit breaker for this queue. */
+  breakerFor?: string;
+  onClose(): void;
+}
+
 /** Edits the limit `edited`, or adds a new limit. */
-export function LimitDialog({ edited, onClose }: { edited?: Limit; onClose(): void }) {
-  const [typedName, setName] = useState(edited?.name ?? "");
-  const firstQueues = edited?.queues.join(", ") ?? "";
+export function LimitDialog({ edited, breakerFor, onClose }: LimitDialogProps) {
+  const proposedName = (breakerFor ?? "").replace(/^[^a-z\d]+/i, "").replace(/[^\w.-]+/g, "-");
+  const [typedName, setName] = useState(edited?.name ?? proposedName.slice(0, 64));
+  const firstList = edited?.queues ?? (breakerFor === undefined ? [] : [breakerFor]);
+  const firstQueues = firstList.join(", ");
+  const breaker = useBreakerFields(edited, breakerFor !== undefined);
   const [typedPatterns, setPatterns] = useState(edited?.patterns.join(", ") ?? "");
   const patterns = typedPatterns.split(",").flatMap((pattern) => pattern.trim() || []);
   const [typedQueues, setQueues] = useState(firstQueues);
@@ -71,20 +113,22 @@ export function LimitDialog({ edited, onClose }: { edited?: Limit; onClose(): vo
   );
   const name = typedName.trim();
   // A queue's name can contain commas and spaces, so an unchanged list is not parsed again.
-  const queues =
-    edited && typedQueues === firstQueues ? edited.queues : typedQueues.split(/\s*,\s*|^\s+|\s+$/).filter(Boolean);
+  const queues = typedQueues === firstQueues ? firstList : typedQueues.split(/\s*,\s*|^\s+|\s+$/).filter(Boolean);
   const edit = useEdit();
   const { add, isTaken } = useAdd(name);
   const nameError = isTaken ? "A limit with this name already exists" : undefined;
   // Removing the rate of an existing limit also removes the values that belong to the rate.
   const removesRate = edited !== undefined && edited.rate > 0 && !values.rate;
-  const put = calls.putLimit(name, queues, removesRate ? { concurrency: values.concurrency } : values, patterns);
+  const capacity = removesRate ? { concurrency: values.concurrency } : values;
+  const put = calls.putLimit(name, queues, { ...capacity, ...breaker.values }, patterns);
   return (
     <Dialog
       title={edited ? `Edit ${name}` : "Add limit"}
       action={edited ? "Save limit" : "Add limit"}
       blocked={
-        name && queues.length + patterns.length > 0 ? (nameError ?? fault) : "Enter a name and at least one queue first"
+        name && queues.length + patterns.length > 0
+          ? (nameError ?? fault ?? breaker.fault)
+          : "Enter a name and at least one queue first"
       }
       call={put}
       onAct={() => (edited ? edit(edited, put, { done: `Saved ${name}` }) : add(put, { done: `Added ${name}` }))}
@@ -108,6 +152,7 @@ export function LimitDialog({ edited, onClose }: { edited?: Limit; onClose(): vo
         onText={setPatterns}
       />
       {fields}
+      {breaker.fields}
       <p className="t-12 muted">
         The limit applies to every job in queues that match a pattern. In a listed queue, it applies to the jobs that
         name it, and to those that name none of the queue's limits. Each key, such as a customer, gets this whole

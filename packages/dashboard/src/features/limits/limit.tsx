@@ -22,7 +22,8 @@ import { jobsWhere } from "../../words/addresses.js";
 import { inQuotes } from "../../words/conditions.js";
 import { capacityText, keyName, rateText } from "../../words/flow.js";
 import { duration, exact } from "../../words/numbers.js";
-import { msOf } from "../../words/time.js";
+import { clock, msOf } from "../../words/time.js";
+import { shown } from "../../words/untrusted.js";
 import * as calls from "./calls.js";
 import { DeleteLimitDialog, KeyCapacityDialog, LimitDialog, PauseKeyDialog } from "./dialogs.js";
 
@@ -116,6 +117,7 @@ function Numbers({ limit }: { limit: Limit }) {
       <Stat title="In use" value={exact(limit.unitsUsed)} note="units of running jobs" />
       <Stat title="Full keys" value={exact(limit.fullKeys)} note="at their capacity" />
       <Stat title="Paused keys" value={exact(limit.pausedKeys)} note="by you or a worker" />
+      {limit.breaker && <Stat title="Tripped keys" value={exact(limit.trippedKeys)} note="their jobs keep failing" />}
       <Stat title="Open keys" value={exact(limit.openKeys)} note="jobs can start" />
       <Stat title="Started" value={exact(limit.starts)} note="attempts in total" />
     </section>
@@ -141,7 +143,22 @@ function Keys({ limit, only }: { limit: Limit; only: string }) {
       call: resume,
       act: () => void act(resume, { done: `Resumed ${keyName(edited.key)}` }),
     };
+    const [probe, reset] = [calls.probeKey(name, edited.key), calls.resetKey(name, edited.key)];
+    const probeItem: MenuItem = {
+      label: "Probe now",
+      icon: "resume",
+      call: probe,
+      act: () => void act(probe, { done: `Probing ${keyName(edited.key)}` }),
+    };
+    const resetItem: MenuItem = {
+      label: "Reset circuit breaker",
+      icon: "retrying",
+      call: reset,
+      act: () => void act(reset, { done: `Reset ${keyName(edited.key)}` }),
+    };
     return [
+      ...(edited.state === LimitKeyState.TRIPPED ? [probeItem] : []),
+      ...(edited.breaker ? [resetItem] : []),
       ...(edited.state === LimitKeyState.RATE_LIMITED ? [resumeItem] : []),
       edited.state === LimitKeyState.PAUSED
         ? resumeItem
@@ -210,6 +227,7 @@ function Keys({ limit, only }: { limit: Limit; only: string }) {
             ) : (
               <>
                 <DataTable label="Keys" layout="t-limit-keys" columns={columns} rows={rows} idOf={({ key }) => key} />
+                {rows.map((row) => row.breaker?.trippedAt && <Outage key={row.key} row={row} />)}
                 {(sampled || rows.length === keysShown) && (
                   <p className="table-note">
                     {sampled
@@ -228,11 +246,28 @@ function Keys({ limit, only }: { limit: Limit; only: string }) {
   );
 }
 
-function KeyState({ row: { state, opensAt } }: { row: LimitKey }) {
+/** Says since when a key has been tripped, and with which error. */
+function Outage({ row: { key, breaker } }: { row: LimitKey }) {
+  const now = useNow();
+  const hasGivenUp = msOf(breaker!.givesUpAt)! <= now;
+  return (
+    <p className="table-note">
+      <b>{keyName(key)}</b> tripped at {clock(msOf(breaker!.trippedAt)!, now)}
+      {hasGivenUp && ", and its failures use attempts again by now"}. Latest error: {shown(breaker!.error)}
+    </p>
+  );
+}
+
+function KeyState({ row: { state, opensAt, breaker } }: { row: LimitKey }) {
   const now = useNow();
   const opensMs = msOf(opensAt);
   const left = opensMs === undefined ? "" : ` for ${duration(Math.max(0, opensMs - now))}`;
   if (state === LimitKeyState.PAUSED) return <StateMark state="held" icon="pause" word={`paused${left}`} />;
+  if (state === LimitKeyState.TRIPPED) {
+    const probe = opensMs !== undefined && opensMs > now ? `in ${duration(opensMs - now)}` : "due";
+    return <StateMark state="dead" icon="limits" word={`tripped, probe ${probe}`} />;
+  }
+  if (breaker?.recoveryUnits) return <StateMark state="held" icon="up" word="recovering" />;
   if (state === LimitKeyState.RATE_LIMITED)
     return <StateMark state="held" icon="scheduled" word={`rate limited${left}`} />;
   if (state === LimitKeyState.FULL) return <StateMark state="held" icon="limits" word="full" />;

@@ -93,7 +93,7 @@ function Summary({ limits }: { limits: readonly Limit[] }) {
   );
 }
 
-/** Says how many of a limit's keys are full or paused. */
+/** Says how many of a limit's keys are tripped, full or paused. */
 export function ClosedKeys({ limit }: { limit: Limit }) {
   const text = closedKeysText(limit);
   if (text === "") return <span className="muted">all open</span>;
