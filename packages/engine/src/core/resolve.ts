@@ -50,7 +50,7 @@ export function canAccess(tenant: Tenant, queue: Queue): boolean {
 }
 
 /** Returns the row of the job with this ID, or else `notFound` or `notLive`. */
-export function findJob(s: State, buf: Uint8Array, start: number, end: number, tenant = s.tenant): number {
+function findJob(s: State, buf: Uint8Array, start: number, end: number, tenant = s.tenant): number {
   if (!id.read(buf, start, end)) return notFound;
   return findSeq40(s, tenant, id.createdMs, id.seq40);
 }
