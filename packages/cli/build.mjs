@@ -2,7 +2,7 @@
 // few commands need is loaded on demand, either from dist/chunks or from its own package.
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
-import { basename, dirname } from "node:path";
+import { basename, dirname, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -23,9 +23,11 @@ export async function buildCli(outfile = `${here}dist/corvo.mjs`, entry = "src/m
     format: "esm",
     target: "node26",
     minifySyntax: true,
-    external: ["@corvo/server/bundle", "@corvo/bench", "@corvo/storage", "yaml", "pg", "better-sqlite3"],
-    plugins: [withoutChildProcess],
-    banner: { js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);' },
+    minifyWhitespace: true,
+    lineLimit: 200,
+    external: ["@corvo/server/bundle", "@corvo/bench", "@corvo/storage", "pg", "better-sqlite3"],
+    plugins: [withoutChildProcess, onlyUsedBuiltins],
+    banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
     define: {
       CORVO_VERSION: JSON.stringify(version),
       CORVO_COMMIT: JSON.stringify(commit()),
@@ -46,6 +48,29 @@ const withoutChildProcess = {
       /commander/.test(importer) ? { path: "child_process", namespace: "absent" } : undefined,
     );
     bundle.onLoad({ filter: /./, namespace: "absent" }, () => ({ contents: "module.exports = {};" }));
+  },
+};
+
+/**
+ * Importing a built-in module reads all its exports, and thereby loads what Node would load only on demand. For
+ * `node:http`, that includes `fetch`, which takes longer than the start of Node itself. So each importer gets a stand-in,
+ * of which esbuild keeps only the exports that it uses.
+ */
+const onlyUsedBuiltins = {
+  name: "only-used-builtins",
+  setup(bundle) {
+    bundle.onResolve({ filter: /^node:/ }, ({ path, kind, importer }) =>
+      kind === "import-statement" ? { path, namespace: "builtin", suffix: `?${relative(here, importer)}` } : undefined,
+    );
+    bundle.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => {
+      const names = Object.keys(process.getBuiltinModule(path));
+      const lines = [
+        `const builtin = process.getBuiltinModule("${path}");`,
+        "export default builtin;",
+        ...names.map((name) => `export const ${name} = /* @__PURE__ */ Reflect.get(builtin, "${name}");`),
+      ];
+      return { contents: lines.join("\n") };
+    });
   },
 };
 

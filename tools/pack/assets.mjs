@@ -1,4 +1,4 @@
-// Builds the assets "contents" and "index", which hold all of Corvo's files for the executable and for the portable
+// Builds the assets "contents", "index" and "start", which hold all of Corvo's files for the executable and the portable
 // build. packages/cli/install/unpack.cjs unpacks them. The files keep the paths that they have in the checkout, because
 // modules find threads, WebAssembly and the dashboard relative to themselves.
 import { createHash } from "node:crypto";
@@ -14,9 +14,12 @@ import { listFiles, staged } from "./stage.mjs";
 const dashboardLibraries = ["@connectrpc/connect-query", "@tanstack/react-query", "lucide-react", "react", "react-dom"];
 
 /** The libraries that the bundles leave out, because they are native addons or are loaded on demand. */
-const unbundled = /^(classic-level|better-sqlite3|@opentelemetry\/.*|@aws-sdk\/.*|@smithy\/.*|pg|yaml)$/;
+const unbundled = /^(classic-level|better-sqlite3|@opentelemetry\/.*|@aws-sdk\/.*|@smithy\/.*|pg)$/;
 
-/** Returns both assets by their names. They contain only the native addons for whose paths `needsAddon` is true. */
+/** The files of the commands that load no other package. */
+const startFiles = /^(start\.cjs$|package\.json$|packages\/cli\/)/;
+
+/** Returns the assets by their names. They contain only the native addons for whose paths `needsAddon` is true. */
 export function buildAssets(needsAddon) {
   return staged(async (stage) => {
     await addCorvo(stage);
@@ -31,7 +34,7 @@ export function buildAssets(needsAddon) {
     });
     const contents = Buffer.concat(parts);
     const hash = createHash("sha256").update(JSON.stringify(files)).update(contents).digest("hex").slice(0, 16);
-    return { contents, index: { hash, files } };
+    return { contents, index: files, start: { hash, files: files.filter(({ path }) => startFiles.test(path)) } };
   });
 }
 

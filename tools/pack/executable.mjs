@@ -41,10 +41,9 @@ async function downloadNode(platform) {
   return folder;
 }
 
-function inject(node, { contents, index }, executable) {
+function inject(node, assets, executable) {
   return staged(async ({ folder, write }) => {
-    write("contents", contents);
-    write("index", index);
+    for (const [name, content] of Object.entries(assets)) write(name, content);
     await build({
       absWorkingDir: root,
       entryPoints: ["packages/cli/install/executable.cjs"],
@@ -58,7 +57,7 @@ function inject(node, { contents, index }, executable) {
       main: "corvo.cjs",
       executable: node,
       output: unfinished,
-      assets: { contents: "contents", index: "index" },
+      assets: Object.fromEntries(Object.keys(assets).map((name) => [name, name])),
       // V8's code caches and snapshots only work on the architecture that has made them.
       useCodeCache: false,
       useSnapshot: false,

@@ -3,23 +3,22 @@
 // no package manager can rearrange its libraries or replace them under a running server. The folder is named by the
 // hash of the files, so different versions never share a folder. tools/pack/assets.mjs writes the assets.
 const fs = require("node:fs");
-const { createRequire } = require("node:module");
+const { createRequire, enableCompileCache } = require("node:module");
 const { homedir } = require("node:os");
 const { dirname, isAbsolute, join, resolve } = require("node:path");
 
 const hourMs = 3_600_000;
 const remedy = "Set CORVO_CACHE_DIR to a folder that you own and can write to.";
 
-/** Runs `program`, which is "corvo" or "codeq". `readAsset` returns the asset "index" or "contents" as a Buffer. */
+/** Runs `program`, which is "corvo" or "codeq". `readAsset` returns the asset "start", "index" or "contents" as a Buffer. */
 module.exports = function unpackAndRun(program, readAsset) {
-  // `files` has the path, offset and size of each file in the asset "contents".
-  const { hash, files } = JSON.parse(readAsset("index"));
+  const { hash, files } = JSON.parse(readAsset("start"));
   const folder = join(cacheFolder(), `corvo-${hash}`);
-  try {
-    prepare(folder, files, readAsset);
-  } catch (error) {
-    fail(`Corvo cannot unpack its files into the cache folder ${dirname(folder)} (${error.message}).`);
-  }
+  // Most commands need only the command line's own files, and checking the other 2,000 would slow them down.
+  prepare(folder, files, readAsset);
+  globalThis.corvoCheckAllFiles = () => prepare(folder, allFiles(readAsset), readAsset);
+  // V8's code only works on the machine that has made it. Node does without it if the folder is read-only.
+  enableCompileCache(join(folder, "compiled"));
 
   // A server loads some files only when it needs them, so it must keep other versions from deleting its folder.
   const markAsUsed = () => attempt(() => fs.utimesSync(folder, new Date(), new Date()));
@@ -39,15 +38,24 @@ function cacheFolder() {
   return resolve(home, ".cache", "corvo");
 }
 
-/** Makes sure that `folder` has all of Corvo's files, and that no other user can have changed them. */
-function prepare(folder, files, readAsset) {
+/** Returns the path, offset and size of each file in the asset "contents". */
+function allFiles(readAsset) {
+  return JSON.parse(readAsset("index"));
+}
+
+/** Makes sure that `folder` has the `needed` files, and that no other user can have changed them. */
+function prepare(folder, needed, readAsset) {
   const cache = dirname(folder);
-  makeFolder(cache);
-  requirePrivate(cache, fs.statSync(cache), { allowSticky: true });
-  const existing = fs.lstatSync(folder, { throwIfNoEntry: false });
-  if (existing) requirePrivate(folder, existing);
-  if (existing && damagedFiles(folder, files).length === 0) return;
-  unpack(folder, files, readAsset("contents"));
+  try {
+    makeFolder(cache);
+    requirePrivate(cache, fs.statSync(cache), { allowSticky: true });
+    const existing = fs.lstatSync(folder, { throwIfNoEntry: false });
+    if (existing) requirePrivate(folder, existing);
+    if (existing && damagedFiles(folder, needed).length === 0) return;
+    unpack(folder, allFiles(readAsset), readAsset("contents"));
+  } catch (error) {
+    fail(`Corvo cannot unpack its files into the cache folder ${cache} (${error.message}).`);
+  }
   attempt(() => removeUnused(cache, folder));
 }
 

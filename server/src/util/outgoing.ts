@@ -3,13 +3,15 @@
 // so nothing here runs before a thread needs its first connection.
 
 import http from "node:http";
-import tls from "node:tls";
 
 /**
  * Hosts that a proxy cannot reach on our behalf: this machine, and the service from which a machine in AWS gets the
  * credentials of its role.
  */
 const directHosts = ["localhost", "127.0.0.1", "::1", "169.254.169.254", "fd00:ec2::254"];
+
+/** Loading this module would slow down each command of the CLI. */
+const tls = () => process.getBuiltinModule("node:tls");
 
 let trustsSystem = false;
 let usesProxy = false;
@@ -28,13 +30,13 @@ export function proxyEnv(env: NodeJS.ProcessEnv = process.env): Record<string, s
 
 /** Returns Node's authorities and those of the system's store, which includes `SSL_CERT_FILE` and `SSL_CERT_DIR`. */
 export function trustedCertificates(): string[] {
-  return [...new Set([...tls.getCACertificates("default"), ...tls.getCACertificates("system")])];
+  return [...new Set([...tls().getCACertificates("default"), ...tls().getCACertificates("system")])];
 }
 
 /** Makes `trustedCertificates` the default of this thread's TLS connections. */
 export function trustSystemCertificates(): void {
   if (trustsSystem) return;
-  tls.setDefaultCACertificates(trustedCertificates());
+  tls().setDefaultCACertificates(trustedCertificates());
   trustsSystem = true;
 }
 

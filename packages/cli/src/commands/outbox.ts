@@ -5,7 +5,7 @@ import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { readDatabaseUrl } from "../outbox/database-url.js";
 import { PostgresTable } from "../outbox/postgres.js";
-import { databaseFailure, type KeyField, Relay } from "../outbox/relay.js";
+import type { KeyField } from "../outbox/relay.js";
 import { SqliteTable } from "../outbox/sqlite.js";
 import { type OutboxTable, readStatus, schemas } from "../outbox/table.js";
 import { printTable } from "../output/table.js";
@@ -66,6 +66,7 @@ const relay: CommandSpec = {
     const once = flags.once === true;
     const signal = session.io.interruption();
     const { server } = session.client;
+    const { Relay } = await import("../outbox/relay.js");
     return await withTable(session, { url, signal }, async (table) => {
       await table.waitingIds(); // A wrong URL or a missing table ends the command, instead of being retried.
       const relay = new Relay(session, table, { keyField, once, signal });
@@ -120,6 +121,7 @@ async function withTable<T>(
   use: (table: OutboxTable) => Promise<T>,
 ) {
   const { env, load } = session.io;
+  const { databaseFailure } = await import("../outbox/relay.js");
   const address = await readDatabaseUrl(options.url ?? env.DATABASE_URL ?? "", session.io);
   let table: OutboxTable | undefined;
   try {

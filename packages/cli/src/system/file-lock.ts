@@ -1,6 +1,5 @@
 // A lock between processes on one machine. It stops two commands from using the same single-use refresh token at once.
 
-import { randomUUID } from "node:crypto";
 import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -17,7 +16,7 @@ const pauseMsMax = 100;
 export async function exclusively<T>(path: string, run: () => Promise<T>): Promise<T> {
   const prefix = `${basename(path)}.lock`;
   for (;;) {
-    const own = join(dirname(path), `${prefix}-${randomUUID()}`);
+    const own = join(dirname(path), `${prefix}-${crypto.randomUUID()}`);
     await writeFile(own, "", { mode: 0o600 });
     try {
       const claims = await liveClaims(dirname(path), prefix);

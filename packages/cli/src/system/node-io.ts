@@ -54,7 +54,9 @@ export function nodeIo(): Io {
     stderr: (text) => void process.stderr.write(text),
     stdoutIsTty: process.stdout.isTTY === true,
     stderrIsTty: process.stderr.isTTY === true,
-    stdinIsTty: process.stdin.isTTY === true,
+    get stdinIsTty() {
+      return process.stdin.isTTY === true;
+    },
     get columns() {
       return process.stdout.columns ?? 80;
     },
@@ -84,9 +86,9 @@ export function nodeIo(): Io {
       backups: () => load("server", () => import("@corvo/server/bundle")),
       bench: () => load("bench", () => import("@corvo/bench")),
       storage: () => load("storage", () => import("@corvo/storage")),
-      yaml: () => load("reader of settings", () => import("yaml")),
-      openid: () => load("sign-in", () => import("openid-client")),
-      discovery: () => load("sign-in", () => import("@corvo/identity/discovery")),
+      yaml: () => import("../text/yaml-reader.js"),
+      openid: () => import("openid-client"),
+      discovery: () => import("@corvo/identity/discovery"),
       postgres: () => load("PostgreSQL driver", () => import("pg")),
       sqlite: async () => (await load("SQLite driver", () => import("better-sqlite3"))).default,
     },
@@ -260,7 +262,13 @@ function endsWith({
   };
 }
 
+declare global {
+  /** Repairs the unpacked files of an installed Corvo. install/unpack.cjs has checked only those of this package. */
+  var corvoCheckAllFiles: (() => void) | undefined;
+}
+
 async function load<T>(part: string, importIt: () => Promise<T>): Promise<T> {
+  globalThis.corvoCheckAllFiles?.();
   try {
     return await importIt();
   } catch (error) {

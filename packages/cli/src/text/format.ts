@@ -1,5 +1,5 @@
 // Formats durations, times, sizes and counts for people, and wraps help text to the width of the terminal.
-import { byteText, plural, shortDuration } from "@corvo/protocol";
+import { byteText, plural, shortDuration } from "@corvo/protocol/amounts";
 
 export { byteText, plural, shortDuration };
 
