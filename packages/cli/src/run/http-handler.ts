@@ -5,7 +5,9 @@
 import http, { type ClientRequest, type IncomingMessage } from "node:http";
 import https from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
-import { retryAfterMsOf } from "@corvo/protocol";
+import { createSecureContext } from "node:tls";
+import { urlToHttpOptions } from "node:url";
+import { retryAfterMsOf } from "@corvo/protocol/retry-after";
 import { standardHeaders } from "@corvo/protocol/webhook-signature";
 import { type JobContext, outcome } from "@corvo/sdk";
 import { trustSystemCertificates } from "@corvo/server/outgoing";
@@ -32,8 +34,9 @@ const webPage = /^\s*<(!doctype html|html)/i;
 export function httpHandler(target: HttpTarget): JobHandler {
   const { timeoutMs } = target;
   const mask = credentialMask(target);
+  const connect = connector(target);
   async function handle(job: JobContext, pace: Pace): Promise<void> {
-    const request = await connect(target, job).catch((error: NodeJS.ErrnoException) =>
+    const request = await connect(job).catch((error: NodeJS.ErrnoException) =>
       pace.notStarted(`cannot connect to ${target.url.host}: ${error.message || error.code}`),
     );
     pace.started(job);
@@ -69,28 +72,39 @@ interface OpenRequest {
   body: Buffer;
 }
 
-/** Opens a connection for this job alone. If a reused one broke, nobody could tell whether the request had arrived. */
-function connect({ url, secret, headers }: HttpTarget, job: JobContext): Promise<OpenRequest> {
-  const body = Buffer.from(bodyOf(job));
+/**
+ * Returns a function that opens a connection for one job alone. If a reused one broke, nobody could tell whether the
+ * request had arrived. The connections share their certificates and TLS sessions, which are the larger part of the cost.
+ */
+function connector({ url, secret, headers }: HttpTarget): (job: JobContext) => Promise<OpenRequest> {
   const isSecure = url.protocol === "https:";
   if (isSecure) trustSystemCertificates();
-  const request = (isSecure ? https : http).request(url, {
-    method: "POST",
-    agent: false,
-    headers: {
-      ...headers,
-      ...standardHeaders(secret, `${job.id}_${job.fence}`, body, Date.now()),
-      "content-type": "application/json",
-      "content-length": body.length,
-    },
-  });
-  const timer = setTimeout(() => request.destroy(new Error("the connection timed out")), connectMsMax).unref();
-  return new Promise<OpenRequest>((resolve, reject) => {
-    request.on("error", reject).on("socket", (socket) => {
-      socket.unref(); // An open request must not delay the exit after the shutdown timeout.
-      socket.once(isSecure ? "secureConnect" : "connect", () => resolve({ request, body }));
+  const agent = isSecure ? new https.Agent({ secureContext: createSecureContext() }) : new http.Agent();
+  const { hostname, port, path } = urlToHttpOptions(url);
+
+  return (job) => {
+    const body = Buffer.from(bodyOf(job));
+    const request = (isSecure ? https : http).request({
+      hostname,
+      port,
+      path,
+      agent,
+      method: "POST",
+      headers: {
+        ...headers,
+        ...standardHeaders(secret, `${job.id}_${job.fence}`, body, Date.now()),
+        "content-type": "application/json",
+        "content-length": body.length,
+      },
     });
-  }).finally(() => clearTimeout(timer));
+    const timer = setTimeout(() => request.destroy(new Error("the connection timed out")), connectMsMax).unref();
+    return new Promise<OpenRequest>((resolve, reject) => {
+      request.on("error", reject).on("socket", (socket) => {
+        socket.unref(); // An open request must not delay the exit after the shutdown timeout.
+        socket.once(isSecure ? "secureConnect" : "connect", () => resolve({ request, body }));
+      });
+    }).finally(() => clearTimeout(timer));
+  };
 }
 
 /** Writes a job as a REST fetch does, but always with `stable_key`, and without the fields for durable steps. */
@@ -155,16 +169,20 @@ function exchange({ request, body }: OpenRequest, timeoutMs: number): Promise<Ha
   });
 }
 
-async function read(response: IncomingMessage): Promise<HandlerResponse> {
+/** Listens to events, because an iterator costs more than the rest of reading a short response. */
+function read(response: IncomingMessage): Promise<HandlerResponse> {
   const { statusCode: status = 0, headers } = response;
   const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const chunk of response) {
-    chunks.push(chunk);
-    bytes += chunk.length;
-    if (bytes > responseBytesMax) break;
-  }
-  return { status, headers, body: Buffer.concat(chunks) };
+  return new Promise((resolve, reject) => {
+    const end = () => resolve({ status, headers, body: Buffer.concat(chunks) });
+    response.on("error", reject).on("end", end);
+    response.on("data", (chunk: Buffer) => {
+      chunks.push(chunk);
+      bytes += chunk.length;
+      if (bytes > responseBytesMax) end();
+    });
+  });
 }
 
 const isSuccess = (status: number): boolean => status >= 200 && status < 300;
