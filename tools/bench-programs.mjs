@@ -47,6 +47,14 @@ const programs = {
     return { ...celery, env: { ...celery.env, PYTHONPATH, BENCH_BROKER: "corvo" } };
   },
 
+  async "corvo-executable"() {
+    const { packAll } = await import("./pack/packages.mjs");
+    const { ownPlatform } = await import("./pack/platforms.mjs");
+    const folder = join(binaries, "executable");
+    await packAll(folder, { only: ["executable"], platform: ownPlatform });
+    return { command: join(folder, "corvo") };
+  },
+
   async "slow-sync"() {
     const command = join(binaries, "slow-sync");
     mkdirSync(binaries, { recursive: true });

@@ -9,6 +9,7 @@ import { type Compared, type Figures, figureOf, type ProductResult } from "./com
 import { machine, syncsPerSecond } from "./machine.js";
 import type { Installer } from "./program.js";
 import { backupCostRow, restoreGroup } from "./rows-of-backup.js";
+import { cliRows } from "./rows-of-cli.js";
 import { clusterGroup } from "./rows-of-clusters.js";
 import { historyGroup } from "./rows-of-history.js";
 import { largeValueRows } from "./rows-of-large-values.js";
@@ -104,6 +105,7 @@ export function aloneRows(bed: TestBed, installer: Installer): RowPlan<string>[]
     ...queueRows(bed),
     ...largeValueRows(bed),
     ...sdkRows(bed, installer),
+    ...cliRows(bed, installer),
     backupCostRow(bed, installer),
   ];
 }
