@@ -4,6 +4,8 @@ import { BulkChunkDoneReader, encodeBulkChunkCommand } from "@corvo/gen/corvo/in
 import { encodeDeleteBudgetRequest, encodeSetBudgetRequest } from "@corvo/gen/corvo/v1/budget_fast.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { encodeCancelJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
+import { encodeWriteStepsRequest } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
   type EnqueueRequestInit,
   encodeAckBatchRequest,
@@ -139,4 +141,23 @@ test.each([
   expect(countIn(bench, ids, JobState.pending)).toBe(step);
   bench.apply(tick);
   expect(countIn(bench, ids, JobState.pending)).toBe(ids.length);
+});
+
+test.each([
+  [1, 4],
+  [2, 2],
+])("at level %i, one command starts the 200 children of %i out of four workflows", (level, applied) => {
+  const bench = new Bench();
+  bench.level = level;
+  const start = Array.from({ length: 200 }, (_, i) => ({
+    name: `${i}`,
+    kind: StepKind.CALL,
+    child: { queue: "child" },
+  }));
+  const updates = active(bench, 4, { queue: "q" }).map((jobId) => ({ jobId, fence: bench.job(jobId)!.fence, start }));
+  const fetchChildren = () => bench.apply(fetchAll("child")).granted;
+  const { rest } = bench.apply(command(Verb.WRITE_STEPS, encodeWriteStepsRequest, { updates }));
+  expect(fetchChildren()).toBe(200 * applied);
+  if (rest) bench.apply(rest);
+  expect(fetchChildren()).toBe(200 * (4 - applied));
 });

@@ -1,5 +1,5 @@
 // The edges between jobs and their unmet dependencies. A job is parked once for each of its edges. An edge is removed
-// when the dependency completes, which is permanent, or when the dependent job ends.
+// when the dependent job ends, or after the dependency has completed, which is permanent: see `release.ts`.
 
 import { parkingCounter } from "../../core/feature.js";
 import { timesParked } from "../../core/lists.js";
@@ -10,8 +10,16 @@ import { ensure } from "../../core/tables/invariant.js";
 
 export const unmetDependencies = parkingCounter(0, 14);
 
-/** A job that others wait for. The key is its ID. `first` and `last` are the serials of its oldest and newest edge. */
-export const targets = defineTable({ kind: 2, owner: "namespace", numbers: ["first", "last", "count"] });
+/**
+ * A job that others wait for. The key is its ID. `first` and `last` are the serials of its oldest and newest edge.
+ * `lastMet` is that of the newest edge that it had when it completed.
+ */
+export const targets = defineTable({
+  kind: 2,
+  owner: "namespace",
+  numbers: ["first", "last", "count", "lastMet"],
+  relativeTimers: true,
+});
 /** The key is the dependent job's sequence number and the target's serial. A target's edges form a linked list. */
 export const edges = defineTable({ kind: 22, owner: "namespace", numbers: ["seq", "target", "prev", "next"] });
 export type Target = RowIn<typeof targets>;
@@ -19,6 +27,11 @@ type Edge = RowIn<typeof edges>;
 
 export function findEdge(s: State, seq: number, target: Target | undefined): Edge | undefined {
   return target && edges.find(s, target.namespace, numericKey(seq, target.serial));
+}
+
+/** Reports whether an edge only waits for its turn to be removed. */
+export function isMet(edge: Edge, target: Target): boolean {
+  return edge.serial <= target.lastMet;
 }
 
 /** Returns false if the edge exists already, because the request names the same job twice. */
@@ -70,6 +83,7 @@ export function checkGraph(s: State): void {
       count++;
     }
     ensure(target.last === prev && target.count === count && count > 0, "wrong count of dependencies");
+    ensure(target.first > target.lastMet || target.dueMs !== 0, "nothing will release the dependents of a job");
     listed += count;
   }
   ensure(listed === edges.count(s), "a dependency is in no list");

@@ -8,8 +8,8 @@ import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { defer, staleLookup } from "../../core/command.js";
-import { defineFeature, internalCommand, jobFlag } from "../../core/feature.js";
-import { park, timesParked, unpark } from "../../core/lists.js";
+import { defineFeature, internalCommand, jobFlag, onTimer } from "../../core/feature.js";
+import { park, timesParked } from "../../core/lists.js";
 import { linkNotFound } from "../../core/placement.js";
 import { tooMany } from "../../core/quotas.js";
 import { type ExplainSubject, listedMax, type Reason, ReasonCode } from "../../core/reasons.js";
@@ -21,9 +21,20 @@ import { JobState } from "../../core/tables/job-table.js";
 import type { Tenant } from "../../core/tenant.js";
 import { type WaitLink, workOfSkippedRow } from "../../core/wait-links.js";
 import { stateOfFinished } from "../../lifecycle/finished-jobs.js";
-import { addEdge, checkGraph, edges, edgesTo, findEdge, removeEdge, targets, unmetDependencies } from "./graph.js";
+import {
+  addEdge,
+  checkGraph,
+  edges,
+  edgesTo,
+  findEdge,
+  isMet,
+  removeEdge,
+  targets,
+  unmetDependencies,
+} from "./graph.js";
 import { hasUnknownDependency, isMissing, jobsToLookUp, jobsToLookUpForRetry, parentRefusal } from "./lookups.js";
 import { endedDependencies, failDependents } from "./missing.js";
+import { continueRelease, isWaiting, releaseDependents } from "./release.js";
 
 declare module "../../core/state.js" {
   interface EngineOptions {
@@ -32,7 +43,6 @@ declare module "../../core/state.js" {
   }
 }
 
-const isWaiting = jobFlag(4);
 const isAwaited = jobFlag(5);
 /** The server writes the caller's namespace and `::` before IDs that are not jobs of the caller. */
 const idBytesMax = limits.namespaceBytesMax + 2 + limits.entityIdBytesMax;
@@ -44,6 +54,7 @@ export const dependencies = defineFeature({
   parkingCounters: [unmetDependencies],
   linksJobs: true,
   commands: [internalCommand(Verb.FAIL_DEPENDENTS, FailDependentsCommandSchema, failDependents)],
+  timers: [onTimer(targets, continueRelease)],
   queries: {
     endedDependencies,
     lookupsOfEnqueue: jobsToLookUp,
@@ -51,7 +62,7 @@ export const dependencies = defineFeature({
     /** Reports whether a live job still waits for the job with the ID `other`. */
     stillWaits(s, _tenant, job: { seq: number }, other: string): boolean {
       const row = liveJobRow(s, job.seq);
-      return row !== -1 && edgeOfJob(s, row, other) !== undefined;
+      return row !== -1 && waitsFor(s, row, other);
     },
     /** Returns the IDs of the tenant's live jobs that wait for this one, oldest first. `queue` is as the tenant calls it. */
     waitingFor(s, tenant, { id, queue }: { id: string; queue: string }, max: number): string[] {
@@ -66,11 +77,7 @@ export const dependencies = defineFeature({
     needsLookup: (s, r) => hasUnknownDependency(s, r) || parentRefusal(s, r) === staleLookup || undefined,
     created: (s, row, r) => addDependencies(s, row, r, r.ignoreMissingDependencies),
     jobEnded(s, row, state) {
-      if (s.jobs.hasFlag(row, isWaiting))
-        for (const id of s.job(row).request.dependsOnBytes) {
-          const edge = edgeOfJob(s, row, id);
-          if (edge !== undefined) removeEdge(s, edge);
-        }
+      if (s.jobs.hasFlag(row, isWaiting)) removeDependencies(s, row);
       if (state !== JobState.completed || !s.jobs.hasFlag(row, isAwaited)) return;
       const id = s.jobId(row);
       defer(s, { namespace: s.queueOfJob(row).namespace, run: () => releaseDependents(s, id) });
@@ -93,9 +100,15 @@ function edgeOfJob(s: State, row: number, targetId: Key) {
   return findEdge(s, s.jobs.seq(row), targets.find(s, s.queueOfJob(row).namespace, targetId));
 }
 
+function waitsFor(s: State, row: number, targetId: Key): boolean {
+  const target = targets.find(s, s.queueOfJob(row).namespace, targetId);
+  const edge = findEdge(s, s.jobs.seq(row), target);
+  return edge !== undefined && !isMet(edge, target!);
+}
+
 export function unmetDependencyIds(s: State, row: number): Uint8Array[] {
   if (!s.jobs.hasFlag(row, isWaiting)) return [];
-  return s.job(row).request.dependsOnBytes.filter((id) => edgeOfJob(s, row, id) !== undefined);
+  return s.job(row).request.dependsOnBytes.filter((id) => waitsFor(s, row, id));
 }
 
 /** Reports whether any job depends on the job with this ID. */
@@ -107,7 +120,7 @@ function listDependencies(s: State, row: number, links: WaitLink[]): void {
   if (!s.jobs.hasFlag(row, isWaiting)) return;
   const all = dependencyLinks(s, s.job(row).request, tenantOfJob(s, row));
   s.work.archivedBytes += all.length * workOfSkippedRow;
-  links.push(...all.filter(({ id }) => edgeOfJob(s, row, id) !== undefined));
+  links.push(...all.filter(({ id }) => waitsFor(s, row, id)));
 }
 
 /** Returns a link to each of a request's dependencies, including those that have completed. */
@@ -163,16 +176,13 @@ function addDependencies(s: State, row: number, r: EnqueueRequestReader, ignores
   }
 }
 
-export function releaseDependents(s: State, completedId: string): void {
-  const target = targets.find(s, s.tenant.namespace, completedId);
-  for (const edge of edgesTo(s, target)) {
-    const row = liveJobRow(s, edge.seq);
-    edge.remove();
-    if (row === -1) continue;
-    unpark(s, row, unmetDependencies);
-    if (timesParked(s, row, unmetDependencies) === 0) s.jobs.clearFlag(row, isWaiting);
+function removeDependencies(s: State, row: number): void {
+  // A retry reads this flag from the archive, and the job may only have been waiting for its turn to be released.
+  if (s.level >= 2 && unmetDependencyIds(s, row).length === 0) s.jobs.clearFlag(row, isWaiting);
+  for (const id of s.job(row).request.dependsOnBytes) {
+    const edge = edgeOfJob(s, row, id);
+    if (edge !== undefined) removeEdge(s, edge);
   }
-  target?.remove();
 }
 
 function explainDependencies({ s, row }: ExplainSubject, reasons: Reason[]): void {
@@ -181,7 +191,7 @@ function explainDependencies({ s, row }: ExplainSubject, reasons: Reason[]): voi
   const live: string[] = [];
   const ended: string[] = [];
   for (const [text, id] of all)
-    if (live.length + ended.length < listedMax && edgeOfJob(s, row, id) !== undefined)
+    if (live.length + ended.length < listedMax && waitsFor(s, row, id))
       (findJobById(s, id, tenantOfJob(s, row)) >= 0 ? live : ended).push(text);
   if (ended.length > 0) {
     const which =

@@ -43,6 +43,8 @@ export function failDependents(s: State, { serial }: FailDependentsCommand): voi
 function blockedJobs(s: State, target: Target, max: number): number[] {
   const id = encodeUtf8(target.key);
   if (findJobById(s, id, tenantOf(target.namespace)) >= 0) return [];
+  const isReleasing = target.first <= target.lastMet;
+  if (isReleasing) return [];
   const seqs: number[] = [];
   for (const { seq } of edgesTo(s, target)) {
     const row = liveJobRow(s, seq);

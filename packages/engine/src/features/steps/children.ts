@@ -105,6 +105,9 @@ export function enqueueFor(
   return row;
 }
 
+/** What a child counts towards `writtenBytesMax`, so that a command begins no further update after about 250. */
+const workOfChild = 64 * 1024;
+
 /** Records a new `call` or `start` step, and enqueues its child. */
 export function startChild(run: Run, start: Start, inheritance: Inheritance): Step {
   const { s } = run;
@@ -117,6 +120,7 @@ export function startChild(run: Run, start: Start, inheritance: Inheritance): St
   const step = addStep(run, name, { ...common, state, detached, attached, childRunsOn, childJobId });
   if (state === StepState.COMPLETED) noteOutcome(run);
   expectChild(run, step);
+  if (s.level >= 2) s.work.archivedBytes += workOfChild;
   if (row === -1) takeOutcome(run, step, { state: JobState.dead, text: encodeUtf8("The child job was not enqueued.") });
   else step.childSeq = s.jobs.seq(row);
   return step;

@@ -39,7 +39,7 @@ import { parkedFlag, suspendedFlag } from "../../lifecycle/suspension.js";
 import { inStartedWorkflow, markStartedWorkflow } from "../../lifecycle/workflow-jobs.js";
 import { batchOfJob } from "../batches/index.js";
 import { heldByBudget, reservesFirst, scheduleReview } from "../budgets/holds.js";
-import { releaseDependents } from "../dependencies/index.js";
+import { releaseDependents } from "../dependencies/release.js";
 import { hasOutput } from "../output/entries.js";
 import { inSequence, returnToPosition } from "../sequences/members.js";
 import { usesSteps } from "../steps/tables.js";
