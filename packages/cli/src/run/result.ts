@@ -13,8 +13,9 @@ export interface HandlerResult {
 export function resultOf(output: Uint8Array, what: string): HandlerResult {
   try {
     const text = savedText(output, what);
+    if (text.trim() === "") return {};
     if (isJson(text)) return { resultJson: text.trim(), isJsonOutput: true };
-    return text.trim() === "" ? {} : { resultJson: JSON.stringify(text.replace(/\r?\n$/, "")) };
+    return { resultJson: JSON.stringify(text.replace(/\r?\n$/, "")) };
   } catch (error) {
     if (error instanceof NotUtf8) return { resultError: `${error.message}.` };
     throw error;
