@@ -168,9 +168,13 @@ func (a attempt) LimitReports() []*corvov1.LimitReport {
 	return reports
 }
 
+func (d *Delivery) hasTimeLimit() bool {
+	return d.TimeLimit > 0 || (d.handler != nil && d.handler.timeout > 0)
+}
+
 // execute calls a job's handler, after reading its steps if it has any.
 func (w *Worker) execute(ctx context.Context, d *Delivery) error {
-	if d.TimeLimit > 0 || (d.handler != nil && d.handler.timeout > 0) {
+	if d.hasTimeLimit() {
 		ctx = timedContext{ctx}
 	}
 	d.handlerContext = ctx
@@ -183,6 +187,7 @@ func (w *Worker) execute(ctx context.Context, d *Delivery) error {
 func (d *Delivery) addExecution() *steps.Execution {
 	e := d.worker.steps.NewExecution(steps.Job{
 		ID: d.ID, Fence: d.Fence, Cursor: d.stepsCursor, Context: d.handlerContext, Cancel: d.leased.Cancel, Host: attempt{d},
+		HasTimeLimit: d.hasTimeLimit(),
 	})
 	d.execution.Store(e)
 	return e

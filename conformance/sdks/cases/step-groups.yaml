@@ -171,6 +171,24 @@
     - { reaches: completed, gives: { result: [[{ $times: 300, n: $i }]] } }
     - { taken: { event: started, job: { id: $job.id } }, gives: { count: 1..2 } }
 
+- name: "after a long replay, a map over quick children {what}"
+  each:
+    - { what: goes on without replays, options: {}, starts: 2..5 }
+    - { what: is suspended at each wait if its job has a time limit, options: { timeLimitMs: 60000 }, starts: 8 }
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =child, echo: true }
+          - queue: =q
+            program:
+              - pause: 500
+              - { callAll: part, queue: =child, payloads: [{ $times: 100, n: $i }] }
+              - { map: each, items: [{ $times: 6, n: $i }], concurrency: 1, program: [{ call: one, queue: =child, payload: { n: 1 } }] }
+    - { enqueue: { queue: =q, payload: 1, options: $options }, as: job }
+    - reaches: completed
+    - { taken: { event: started, job: { id: $job.id } }, gives: { count: $starts } }
+
 - name: callAll throws after its last child, and prefers a decision
   steps:
     - deploy:

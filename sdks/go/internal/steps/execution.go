@@ -4,6 +4,7 @@
 //   - execution.go has the loop, which gives the branches their turns and stops them
 //   - branch.go has the calls that a branch makes, and the mistakes that it can make
 //   - updates.go turns the calls into updates, and applies the server's replies
+//   - stay.go decides how long a job that waits stays on its worker
 //   - link.go sends the updates of a worker's jobs
 //   - cache.go keeps records between the executions of a job
 //
@@ -46,6 +47,8 @@ type Job struct {
 	Fence uint64
 	// Cursor is empty if the job had no steps when it was fetched.
 	Cursor string
+	// HasTimeLimit is true if the job or its handler limits how long an attempt may run.
+	HasTimeLimit bool
 	// Context is the handler's context. Cancelling it aborts the running functions.
 	Context context.Context
 	Cancel  context.CancelCauseFunc
@@ -98,6 +101,7 @@ type Execution struct {
 	due      []*call          // have their outcomes, and are sorted by the number of the last
 	blocked  map[string]*call // by the name of each record that has no outcome yet
 	running  int              // functions
+	stay     stay
 	outbox
 
 	returned    error // by the handler
@@ -130,6 +134,7 @@ func (l *Link) NewExecution(job Job) *Execution {
 func (e *Execution) Start() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	startedAt := time.Now()
 	if e.history.cursor != e.job.Cursor {
 		e.send(new(corvov1.StepUpdate)) // unlike a read, an update shares its request with other jobs
 	}
@@ -138,7 +143,7 @@ func (e *Execution) Start() bool {
 			e.unreached[name] = record
 		}
 	}
-	go e.run()
+	go e.run(startedAt)
 	return e.halt == nil
 }
 
@@ -199,10 +204,15 @@ func (e *Execution) BeforeCommit(endsJob bool) error {
 	return nil
 }
 
-func (e *Execution) run() {
+func (e *Execution) run(startedAt time.Time) {
 	defer close(e.done)
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	mayStay := len(e.history.byName) >= stayRecordsMin && !e.job.HasTimeLimit
+	e.takeTurns() // the replay
+	if mayStay {
+		e.stay = newStay(time.Since(startedAt))
+	}
 	e.loop()
 	e.recordLastOutcomes()
 	e.isOver = true
@@ -236,6 +246,9 @@ func (e *Execution) loop() {
 			e.stop(ErrInterrupted)
 		case e.needsUpdate():
 			e.update()
+			if pause := e.stay.pause(e.turnAt); pause > 0 && e.halt == nil && e.isIdle() {
+				e.waitAtMost(pause)
+			}
 		default:
 			e.changed.Wait()
 		}

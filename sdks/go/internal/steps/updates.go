@@ -16,6 +16,9 @@ import (
 // chargedItemsMax is how many steps of one update the server can charge to a job and all its ancestors.
 const chargedItemsMax = 100
 
+// itemsMax limits each list of an update, because the server applies it in one piece, and its other callers wait meanwhile.
+const itemsMax = 500
+
 // outbox is the part of an execution that the server has yet to hear of.
 type outbox struct {
 	finishes []*corvov1.StepFinish
@@ -89,6 +92,7 @@ func (e *Execution) update() {
 
 // fitting returns how many messages at the start of a list fit into one update.
 func fitting[Message proto.Message](e *Execution, messages []Message) int {
+	messages = messages[:min(len(messages), itemsMax)]
 	if e.hasCosts {
 		messages = messages[:min(len(messages), chargedItemsMax/2)] // an update has two lists
 	}
@@ -96,9 +100,14 @@ func fitting[Message proto.Message](e *Execution, messages []Message) int {
 	return count
 }
 
-// suspension returns nil unless the job can only wait.
+// isIdle reports whether nothing but the server can move the job on.
+func (e *Execution) isIdle() bool {
+	return e.running == 0 && !e.hasUndelivered && len(e.ready)+len(e.due) == 0 && !e.Root.hasEnded
+}
+
+// suspension returns nil unless the job can only wait, and has stayed long enough.
 func (e *Execution) suspension() *corvov1.Suspension {
-	if e.running > 0 || e.hasUndelivered || len(e.ready)+len(e.due) > 0 || e.Root.hasEnded {
+	if !e.isIdle() || e.stay.pause(e.turnAt) > 0 {
 		return nil
 	}
 	suspension := &corvov1.Suspension{Count: 1, Limits: e.job.LimitReports()}

@@ -13,6 +13,7 @@ import type { StepFunction } from "./step-function.js";
 import type { StepHost } from "./step-host.js";
 import { type Finish, hasOutcome, Journal, type Start } from "./step-journal.js";
 import { makeWayFor } from "./step-patches.js";
+import { Stay, stayRecordsMin } from "./step-stay.js";
 import { Branch, Turns } from "./step-turns.js";
 
 /** How long an outcome waits for the next start, with which it would share a commit. */
@@ -58,6 +59,9 @@ export class Execution {
   private interruptions = 0;
   private isStuck = false;
   private isOver = false;
+  private readonly startedMs = performance.now();
+  private mayStay = false;
+  private stay: Stay | undefined;
   private onWake: (() => void) | undefined;
   private outcomeTimer: NodeJS.Timeout | undefined;
   private graceTimer: NodeJS.Timeout | undefined;
@@ -79,6 +83,7 @@ export class Execution {
     await this.obey(this.journal.load());
     const records = [...this.journal.records.byName.values()].sort((a, b) => a.createdVersion - b.createdVersion);
     for (const { name, kind } of records) if (kind !== StepKind.PATCH) this.unreached.add(name);
+    this.mayStay = records.length >= stayRecordsMin && !this.host.hasTimeLimit;
   }
 
   /** Runs the loop while the handler has the turn. Resolves when the handler's end, or else `halt`, can be reported. */
@@ -87,10 +92,12 @@ export class Execution {
       await this.takeTurns();
       this.requireReplayed();
       if (this.halt || this.root.hasEnded) break;
+      if (this.mayStay) this.stay ??= new Stay(performance.now() - this.startedMs);
       this.halt = this.host.verdictOnStop;
       this.hasNews = false;
       await this.send(true);
       while (!this.halt && !this.turns.canMove && !this.hasNews && this.running.size > 0) await this.woken();
+      if (this.stay && this.isIdle && !this.hasNews) await this.pause(this.stay.pauseMs);
     }
     // Only the marks of groups and patches can be left to start.
     await this.send(this.journal.starts.size > 0);
@@ -107,7 +114,16 @@ export class Execution {
       const timer = branch === this.root ? undefined : setTimeout(() => this.onBlocked(branch), turnMsMax);
       while (!this.halt && turns.holder) await this.woken();
       clearTimeout(timer);
+      this.stay?.moved();
     }
+  }
+
+  /** Ends early if anything happens. */
+  private async pause(ms: number): Promise<void> {
+    if (ms === 0) return;
+    const timer = setTimeout(() => this.wake(), ms);
+    await this.woken();
+    clearTimeout(timer);
   }
 
   private onBlocked(branch: Branch): void {
@@ -291,7 +307,7 @@ export class Execution {
       if (this.halt) starts.length = 0;
       if (host.lostBy || this.isLeaving || this.halt?.call === "parked") return;
       if (this.halt && journal.finishes.length === 0) return;
-      this.isLeaving = goesOn && this.isIdle;
+      this.isLeaving = goesOn && this.isIdle && !this.stay?.pauseMs;
       const suspend = this.isLeaving
         ? { count: this.turns.outcomesNeeded, limits: encodeReports(host.limitReports) }
         : undefined;

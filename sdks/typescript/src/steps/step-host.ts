@@ -13,6 +13,7 @@ export interface StepHost extends HasOutput {
   readonly stoppedBy: CorvoError | undefined;
   readonly lostBy: CorvoError | undefined;
   readonly verdictOnStop: Verdict | undefined;
+  readonly hasTimeLimit: boolean;
   readonly limitReports: LimitReport[] | undefined;
   jobOf(branch: Branch): unknown;
   askOnError(thrown: unknown): Promise<unknown>;

@@ -21,6 +21,8 @@ export type Finish = MessageInitShape<typeof StepFinishSchema> & { name: string 
 
 /** The server may reject an update that charges more steps, if the job has many ancestors or budgets. */
 const paidStepsMax = 100;
+/** The server applies an update in one piece, and its other callers wait meanwhile. */
+const stepsMax = 500;
 
 export class Journal {
   records = new Records();
@@ -56,14 +58,15 @@ export class Journal {
     const hasFields = starts.some(({ fingerprintFields }) => fingerprintFields);
     if (hasFields && !(await this.host.backend.supports("fingerprint_fields")))
       for (const start of starts) start.fingerprintFields = "";
-    const items = [...this.finishes, ...starts].map((item) => ({ bytes: itemBytesMin + bytesAtMost(item) }));
     this.isPaid ||= this.finishes.some(({ usage }) => usage) || starts.some(({ reserveUsd }) => reserveUsd);
-    const batch = takeBatch(items, this.isPaid ? paidStepsMax : undefined);
+    const queued = [...this.finishes, ...starts];
+    const first = queued.slice(0, this.isPaid ? paidStepsMax : stepsMax);
+    const batch = takeBatch(first.map((item) => ({ bytes: itemBytesMin + bytesAtMost(item) })));
     const finish = this.finishes.slice(0, batch.length);
     const start = starts.splice(0, batch.length - finish.length);
     const furtherSteps = starts.filter(({ child }) => child).length;
     const reply = await this.write(
-      { finish, start, furtherSteps, ...(items.length === 0 && ending) },
+      { finish, start, furtherSteps, ...(batch.length === queued.length && ending) },
       totalBytes(batch),
     );
     this.finishes.splice(0, finish.length);

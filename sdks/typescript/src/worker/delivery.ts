@@ -76,6 +76,11 @@ export class Delivery implements Holder, StepHost {
 
   // The handler.
 
+  /** True if the job or its handler limits how long an attempt may run. */
+  get hasTimeLimit(): boolean {
+    return this.job.timeLimitMs > 0 || this.handling?.timeoutMs !== undefined;
+  }
+
   /** Calls the handler, and settles as it does. If its steps halt, that takes the place of the handler's own end. */
   run(handler: Handler<unknown, unknown>): Promise<unknown> {
     return new Promise((resolve, reject) => {

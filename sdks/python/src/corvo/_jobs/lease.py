@@ -21,6 +21,7 @@ class LeaseState:
         acknowledged: A commit has finished the job, so the handler's return value is ignored.
         is_stopping: The worker has begun to shut down, so no step starts any more.
         can_resume: The handler has saved a checkpoint or used a step.
+        has_handler_timeout: The handler's definition limits how long an attempt may run.
         was_signalled: The handler's process of the pool has received SIGTERM or SIGINT.
         lease_expires_at: When the lease expires, by the server's clock. It is None until the first heartbeat.
         charges: The limit and the cost of each call of `charge`.
@@ -36,6 +37,7 @@ class LeaseState:
     acknowledged: bool = False
     is_stopping: bool = False
     can_resume: bool = False
+    has_handler_timeout: bool = False
     was_signalled: bool = False
     lease_expires_at: datetime | None = None
     charges: list[tuple[str, int]] = field(default_factory=list)

@@ -42,6 +42,7 @@ async def attempt(
     """Runs the middleware and the handler. Raises only `KeyboardInterrupt`."""
     context = job._context
     context.on_error = (definition.on_error, on_error)
+    context.lease.has_handler_timeout = definition.handler_timeout is not None
     token = current_job.set(context)
     step: Next = partial(_run_handler, definition, job, execute)
     for one in reversed(middleware):

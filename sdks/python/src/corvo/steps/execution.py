@@ -26,6 +26,7 @@ from .callers import Caller, ThreadCaller
 from .host import Rejection, StepHost
 from .journal import Journal
 from .output import Output
+from .stay import STAY_RECORDS_MIN, Stay
 from .step_run import StepRun
 from .turns import Branch, Call, Group, Turns
 
@@ -66,6 +67,7 @@ class Execution:
         self._running: dict[str, StepRun] = {}
         self._changed, self._sent = asyncio.Event(), asyncio.Event()
         self._notice = ""
+        self._started_at, self._stay, self._may_stay = time.monotonic(), Stay(0), False
         self._handler_error: BaseException | None = None
         self._waiting_for_end: Caller | None = None
         self._refusals = 0
@@ -108,6 +110,8 @@ class Execution:
             await self._send()
         records = self._journal.records.all()
         self.unreached = {record.name: None for record in records if record.kind != pb.STEP_KIND_PATCH}
+        has_time_limit = self._job.time_limit_ms > 0 or self._lease.has_handler_timeout
+        self._may_stay = len(records) >= STAY_RECORDS_MIN and not has_time_limit
 
     async def _repeat(self) -> None:
         """Returns when the handler has ended, or there is a verdict."""
@@ -116,6 +120,9 @@ class Execution:
             while self.turns.can_move and not self.verdict:
                 self._give_turn()
                 await self._await_turn()
+                self._stay.moved()
+            if self._may_stay:
+                self._stay, self._may_stay = Stay(time.monotonic() - self._started_at), False
             if self.unreached:
                 self._halt(Release() if self._lease.cancelled else self._history_changed())
             if self.verdict:
@@ -130,6 +137,8 @@ class Execution:
             await self._send(with_starts=True, suspend=self._suspension())
             while self._running and not self._has_news():
                 await self._await_change()
+            if (pause := self._stay.pause) and not self._has_news():
+                await self._await_change(pause)
 
     def _give_turn(self) -> None:
         try:
@@ -171,7 +180,7 @@ class Execution:
 
     def _suspension(self) -> pb.Suspension | None:
         blocked = self.turns.blocked
-        if self._running or any(finish.name in blocked for finish in self._journal.finishes):
+        if self._running or self._stay.pause or any(finish.name in blocked for finish in self._journal.finishes):
             return None
         call = next(iter(blocked.values()))
         count = call.missing if len(call.parts) == len(blocked) else 1

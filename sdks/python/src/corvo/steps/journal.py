@@ -19,6 +19,8 @@ from .output import Output
 
 _CHARGES_MAX = 100
 """The server rejects an update that charges more steps than this, if their job has many ancestors."""
+_STEPS_MAX = 500
+"""The server applies an update in one piece, and its other callers wait meanwhile."""
 
 
 class _Part(NamedTuple):
@@ -59,7 +61,7 @@ class Journal:
         self._has_costs |= any(one.HasField("usage") for one in self.finishes) or any(one.reserve_usd for one in starts)
         run: list[str] = []
         while True:
-            parts = [] if not left else take_batch(left, _CHARGES_MAX) if self._has_costs else take_batch(left)
+            parts = take_batch(left, _CHARGES_MAX if self._has_costs else _STEPS_MAX) if left else []
             batch = [part.message for part in parts]
             finish = [one for one in batch if isinstance(one, pb.StepFinish)]
             start = [one for one in batch if isinstance(one, pb.StepStart)]
