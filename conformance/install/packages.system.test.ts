@@ -318,6 +318,9 @@ describe.runIf(isLinuxX64)("the packages", () => {
       fs.rmSync(join(cache, current, "packages"), { recursive: true });
       expect(await succeed([corvo, "version"], env)).toContain(version);
       expect(fs.readdirSync(cache).sort()).toEqual(["corvo-000000000000000b", current, "photos"].sort());
+
+      fs.rmSync(join(cache, current, "server"), { recursive: true });
+      expect(await succeed([corvo, "server", "--help"], env)).toContain("--data-dir");
     });
 
     test("is rejected with a remedy if it cannot be written or is not private", async () => {

@@ -68,6 +68,14 @@ test("unbuilt it says how to build; built it runs as a process, pipes included",
   });
 });
 
+test("an ordinary command loads none of Node's large modules", async () => {
+  const preload = join(folder, "list-modules.cjs");
+  writeFileSync(preload, 'process.on("exit", () => console.error(process.moduleLoadList.join("\\n")));');
+  const { err } = await spawnCorvo(`NODE_OPTIONS="--require ${preload}" $CORVO queues`);
+  expect(err).toMatch(/^NativeModule http$/m);
+  expect(err.match(/^NativeModule (crypto|tls|zlib|http2|.*undici)$/gm)).toBeNull();
+});
+
 test("completion works in bash: commands, flags, live queue names", async () => {
   writeFileSync(join(folder, "corvo"), '#!/bin/sh\nexec $CORVO "$@"\n', { mode: 0o755 });
   const complete = async (...words: string[]) => {
