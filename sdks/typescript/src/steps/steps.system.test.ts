@@ -26,6 +26,14 @@ test("ten steps in a row take eleven updates", async () => {
   expect(updates).toHaveLength(11);
 });
 
+test("an update starts at most 500 steps", async () => {
+  const updates = countUpdates();
+  const items = Array.from({ length: 600 }, (_, i) => i);
+  const job = await start((job) => job.map("each", items, (item, job) => job.step("echo", () => item)));
+  expect(await job.end()).toMatchObject({ result: items });
+  expect(updates.slice(0, 2).map(([{ start }]) => start?.length)).toEqual([500, 101]);
+});
+
 test("a job that wakes up on the same worker asks only for the records that have changed", async () => {
   const updates = countUpdates();
   const job = await start(async (job) => {
