@@ -3,13 +3,11 @@ package corvo
 // This file defines the job that a handler receives, with its methods for reporting to the server.
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,51 +25,8 @@ type Job[P any] struct {
 	Payload P
 }
 
-// Delivery is a job that a worker has fetched. Its methods are safe for concurrent use.
-type Delivery struct {
-	ID    string
-	Queue string
-	// StableKey is the key to send to other systems as an idempotency key. It is the same in every attempt and, unlike ID,
-	// also when Corvo creates the job again after a restore.
-	StableKey string
-	// RawPayload is the payload as it was sent.
-	RawPayload json.RawMessage
-	// Attempt is the number of this attempt, starting at 1. It can exceed MaxAttempts, because each durable step has its own attempts.
-	Attempt     int
-	MaxAttempts int
-	// Releases is how many times the job has been snoozed or released. These do not count as attempts.
-	Releases int
-	// Fence is the fencing token, a number that increases with every delivery. Store it with your own writes and reject
-	// smaller tokens, so that a stalled worker cannot overwrite a newer result:
-	//
-	//	UPDATE invoices SET status = 'paid', fence = $2 WHERE id = $1 AND fence < $2
-	Fence uint64
-	// Lease is how long the job stays reserved for this worker without a heartbeat.
-	Lease time.Duration
-	// Agent holds the iteration, cost and limits of an agent job. Other jobs have it only after their first [Continue] or [Hold].
-	Agent *AgentPosition
-	// Flow holds the job's limits, group and sequence. It is nil if the job has none of them.
-	Flow *Flow
-	// TimeLimit is how long this attempt may run, or 0 if the job has no time limit.
-	TimeLimit time.Duration
-	// RevisionNote is the note from the person who revised the job, if there is one.
-	RevisionNote string
-	// Traceparent is the producer's W3C trace context, if there is one.
-	Traceparent string
-	// Tracestate is the W3C tracestate that belongs to Traceparent, if there is one.
-	Tracestate string
-	// IdempotencyKey and UniqueKey are the keys that the job was enqueued with, if any.
-	IdempotencyKey, UniqueKey string
-	// Batch is the batch that the job belongs to, or nil. A batch's callback gets that batch, with its Counts.
-	Batch *JobBatch
-	// EnqueuedAt is when the job was enqueued, by the server's clock.
-	EnqueuedAt time.Time
-	// DueAt is the time for which the job was first planned: its scheduled run, the end of its delay, or else EnqueuedAt. It
-	// stays the same when the job is late, is retried or wakes up.
-	DueAt time.Time
-	// Undoing is the step that this job reverses, if it was enqueued for [WithUndo]. Otherwise it is nil.
-	Undoing *Undoing
-
+// deliveryState is the part of a [Delivery] that is not generated.
+type deliveryState struct {
 	client         *Client
 	checkpoint     string
 	tags           string
@@ -105,31 +60,9 @@ type Delivery struct {
 }
 
 func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
-	enqueuedAt := timeInID(j.JobId)
-	dueAt := enqueuedAt
-	if j.DueMs != 0 {
-		dueAt = time.UnixMilli(int64(j.DueMs)).UTC()
-	}
-	return &Delivery{
-		ID: j.JobId, Queue: j.Queue, RawPayload: convert.RawJSON(j.PayloadJson), Attempt: int(j.Attempt),
-		MaxAttempts: int(j.MaxRetries), Releases: int(j.Releases), Fence: j.Fence,
-		Lease: time.Duration(j.LeaseDuration) * time.Second, Agent: convert.DecodeIfSet(j.Agent, decodeAgentPosition), RevisionNote: j.RevisionNote,
-		Flow: convert.DecodeIfSet(j.Flow, decodeFlow), TimeLimit: time.Duration(j.TimeLimitMs) * time.Millisecond,
-		Traceparent: j.Traceparent, Tracestate: j.Tracestate, client: c, checkpoint: j.CheckpointJson, tags: j.TagsJson,
-		stepsCursor: j.StepsCursor, Undoing: convert.DecodeIfSet(j.Undoing, decodeUndoing),
-		IdempotencyKey: j.IdempotencyKey, UniqueKey: j.UniqueKey, Batch: convert.DecodeIfSet(j.Batch, decodeJobBatch),
-		StableKey: cmp.Or(j.StableKey, j.JobId), EnqueuedAt: enqueuedAt, DueAt: dueAt,
-	}
-}
-
-// timeInID returns when a job was enqueued. The made-up IDs of tests contain no time, so those jobs were enqueued just now.
-func timeInID(id string) time.Time {
-	if len(id) >= 20 {
-		if nanoseconds, _ := strconv.ParseInt(id[4:20], 16, 64); nanoseconds != 0 {
-			return time.Unix(0, nanoseconds).UTC()
-		}
-	}
-	return time.Now().UTC()
+	d := decodeDelivery(j)
+	d.client, d.checkpoint, d.tags, d.stepsCursor = c, j.CheckpointJson, j.TagsJson, j.StepsCursor
+	return d
 }
 
 // Tags decodes the job's tags into the value that tags points to, such as a map[string]string.

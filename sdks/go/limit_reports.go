@@ -28,7 +28,7 @@ type LimitReport struct {
 
 func encodeLimitReports(reports []LimitReport) (messages []*corvov1.LimitReport, err error) {
 	for i, report := range reports {
-		err = spanWithinDay("pause", report.Pause)
+		err = spanUpTo("pause", report.Pause, 24*time.Hour)
 		message := &corvov1.LimitReport{Name: report.Name, PauseMs: core.Milliseconds(report.Pause)}
 		if report.Cost != nil {
 			message.Cost, err = new(uint32(*report.Cost)), cmp.Or(err, checkCost(*report.Cost, 0))

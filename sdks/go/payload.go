@@ -49,7 +49,9 @@ type forAdapters = core.Private[converters]
 type converters struct{}
 
 func (converters) Request(job NewJob) (*corvov1.EnqueueRequest, error) { return job.request() }
-func (converters) Flow(flow *corvov1.Flow) Flow                        { return decodeFlow(flow) }
+func (converters) Options(job *corvov1.EnqueueRequest) recordedOptions {
+	return decodeRecordedOptions(job)
+}
 
 // Add prepares a job for [Client.EnqueueMany], [Client.EnqueueBatch] or a [Commit]. It does not send anything. Each job
 // can have its own options, including [WithRequestID].

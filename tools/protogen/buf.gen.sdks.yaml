@@ -1,4 +1,5 @@
-# Generates the administrative calls of the three SDKs. The files lie next to hand-written code, so nothing is cleaned.
+# Generates the administrative calls, the job options and the fetched job of the three SDKs. The files lie next to
+# hand-written code, so nothing is cleaned.
 version: v2
 plugins:
   - local: [node, tools/protogen/sdk/protoc-gen-corvo-sdk.mjs]

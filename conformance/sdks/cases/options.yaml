@@ -13,6 +13,18 @@
     - job: { id: $job.id }
       gives: { $option: $value }
 
+- name: a fetched job has the options that handlers get, also in a worker
+  tags: [sdk]
+  steps:
+    - &urgent
+      enqueue: { queue: =q, payload: 1, options: &forHandlers { priority: high, timeLimitMs: 60000 } }
+    - fetch: { queues: [=q], waitMs: 0 }
+      gives: { jobs: [*forHandlers] }
+    - *urgent
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - event: { event: started, worker: =w }
+      gives: { job: *forHandlers }
+
 - name: a job keeps its callback URL
   tags: [sdk]
   steps:

@@ -12,7 +12,7 @@ from corvo._client.admin_calls import Access, Batches, Budgets
 from corvo._client.schedules import Schedules
 from corvo._client.search import Search
 from corvo._gen.calls_gen import Agents, Limits, Webhooks
-from corvo._jobs.job_options import JobOptions
+from corvo._jobs.job_options_gen import JobOptions
 from pdoc import doc, render
 
 # pdoc warns of annotations that it cannot evaluate, but it still shows them as they are written.

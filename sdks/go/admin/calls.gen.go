@@ -782,9 +782,9 @@ type PolicyOptions struct {
 	// condition off.
 	MinIteration int
 
-	// AnswerWithin is how many seconds a reviewer has to approve or reject a job that this policy holds. The
-	// dashboard's inbox shows the remaining time, and the job stays held if the time runs out. The default, 0,
-	// means no deadline. The longest allowed duration is 30 days.
+	// AnswerWithin is how long a reviewer has to approve or reject a job that this policy holds. The dashboard's
+	// inbox shows the remaining time, and the job stays held if the time runs out. The default, 0, means no
+	// deadline. The longest allowed duration is 30 days.
 	AnswerWithin time.Duration
 
 	// AllNamespaces applies the policy to the jobs of all namespaces. Only an admin of the `default` namespace can
@@ -2920,9 +2920,9 @@ type PolicyInfo struct {
 	// namespaces.
 	Namespace string
 
-	// AnswerWithin is how many seconds a reviewer has to approve or reject a job that this policy holds. The
-	// dashboard's inbox shows the remaining time, and the job stays held if the time runs out. The default, 0,
-	// means no deadline.
+	// AnswerWithin is how long a reviewer has to approve or reject a job that this policy holds. The dashboard's
+	// inbox shows the remaining time, and the job stays held if the time runs out. The default, 0, means no
+	// deadline.
 	AnswerWithin time.Duration
 }
 

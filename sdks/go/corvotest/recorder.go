@@ -2,6 +2,7 @@ package corvotest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,8 +18,8 @@ import (
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
-	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/jobs"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -66,6 +67,8 @@ type Job struct {
 	// Flow holds the job's limits, group and sequence, or nil if it has none of them.
 	Flow      *corvo.Flow
 	TimeLimit time.Duration
+	// Options has all options that were set, in the call or by the payload's type.
+	Options Options
 }
 
 // Read decodes the job's payload into the value that payload points to. It fails the test if that is impossible.
@@ -136,18 +139,14 @@ func (r *recorder) add(request *corvov1.EnqueueRequest, parentID string) string 
 		r.requests = make(map[string]*corvov1.EnqueueRequest)
 	}
 	r.requests[id] = request
-	if request.ParentId != "" {
-		parentID = request.ParentId
-	}
-	payload := request.PayloadJson
-	if payload == "" {
-		payload = "{}"
+	options := Options(core.Reveal(corvo.NewJob{}).Options(request))
+	if options.Backoff == jobs.DefaultBackoff {
+		options.Backoff = ""
 	}
 	r.added = append(r.added, Job{
-		ID: id, Queue: request.Queue, Payload: json.RawMessage(payload), Tags: raw(request.TagsJson),
-		UniqueKey: request.UniqueKey, Priority: corvo.Priority(request.Priority), ParentID: parentID,
-		Flow:      convert.DecodeIfSet(request.Flow, core.Reveal(corvo.NewJob{}).Flow),
-		TimeLimit: time.Duration(request.TimeLimitMs) * time.Millisecond,
+		ID: id, Queue: request.Queue, Payload: json.RawMessage(cmp.Or(request.PayloadJson, "{}")), Options: options,
+		Tags: options.Tags, UniqueKey: options.UniqueKey, Priority: options.Priority, Flow: options.Flow,
+		TimeLimit: options.TimeLimit, ParentID: cmp.Or(options.ParentID, parentID),
 	})
 	return id
 }

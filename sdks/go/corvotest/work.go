@@ -14,6 +14,7 @@ import (
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/jobs"
 	"corvo.dev/corvo/internal/worker"
 )
 
@@ -98,12 +99,9 @@ func (r *recorder) begin(id string, given Given) (job *corvov1.FetchBatchJob, be
 	r.added = r.added[:len(r.added)-1]
 	r.checkpoints, r.progress, r.usage, r.committed = nil, nil, corvo.Usage{}, nil
 	request := r.requests[id]
-	job = &corvov1.FetchBatchJob{
-		JobId: id, Queue: added.Queue, PayloadJson: string(added.Payload), Attempt: 1, MaxRetries: 3, LeaseDuration: 60,
-		CheckpointJson: request.CheckpointJson, TagsJson: request.TagsJson, Fence: uint64(r.jobs),
-		Traceparent: request.Traceparent, Tracestate: request.CodeqTraceState, Flow: request.Flow, TimeLimitMs: request.TimeLimitMs,
-		IdempotencyKey: request.IdempotencyKey, UniqueKey: request.UniqueKey,
-	}
+	job = jobs.FetchedFrom(request)
+	job.JobId, job.PayloadJson, job.Fence = id, string(added.Payload), uint64(r.jobs)
+	job.Attempt, job.MaxRetries, job.LeaseDuration = 1, 3, 60
 	if request.ScheduledAt != nil {
 		job.DueMs = uint64(request.ScheduledAt.AsTime().UnixMilli())
 	} else if request.DelayMs > 0 {

@@ -9,7 +9,7 @@ from google.protobuf.message import Message
 
 import corvo
 from corvo._gen.words_gen import Priority
-from corvo._jobs.job_options import OPTION_FIELDS
+from corvo._jobs.job_options_gen import OPTION_FIELDS
 from corvo._transport.connection import Connection
 from corvo._worker.acks import ack_item
 from corvo.options.v1 import options_pb2
@@ -120,10 +120,6 @@ async def test_every_field_of_the_requests_for_jobs_can_be_set() -> None:
     # A handler ends its chain with `job.commit`, the worker adds the charges to an acknowledgement, and only a `Worker`
     # or `WorkerFacts` describes a worker.
     assert missing == {"AckBatchItem.step_status", "AckBatchItem.limits", "HeartbeatRequest.worker"}
-
-
-def test_each_option_has_a_field() -> None:
-    assert set(OPTION_FIELDS) == corvo.EnqueueOptions.__optional_keys__
 
 
 @pytest.mark.parametrize(("option", "field"), [("priority", "priority"), ("backoff", "retry_backoff")])

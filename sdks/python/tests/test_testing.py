@@ -20,6 +20,14 @@ async def test_work_reports_what_a_handler_did() -> None:
     assert [(one.queue, one.payload) for one in done.added] == [("next", 8)]
 
 
+async def test_work_gives_a_handler_the_options_of_its_definition() -> None:
+    @corvo.job("pages", priority="high", tags={"team": "a"}, unique_key="own", time_limit=5)
+    async def page(_: int, job: corvo.Job[int]) -> list[object]:
+        return [job.priority, job.tags, job.unique_key, job.time_limit]
+
+    assert (await work(page, 1, unique_key="given")).result == ["high", {"team": "a"}, "given", 5]
+
+
 async def test_work_with_a_blocking_handler_and_rules() -> None:
     @corvo.job("pages", on_error=lambda error: corvo.Snooze(5) if isinstance(error, OSError) else None)
     def page(number: int, job: corvo.SyncJob[int]) -> None:

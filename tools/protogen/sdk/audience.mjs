@@ -50,6 +50,8 @@ export function splitByAudience(model) {
       for (const value of type.values ?? []) use(value.codec.typeName);
     };
     typesOfHandWrittenCalls[audience].forEach(use);
+    for (const { options } of audience === "everyday" ? [model.jobs, ...model.jobs.messages] : [])
+      for (const { codec } of options) use(codec.typeName);
     for (const { args, options, result } of groups.flatMap(({ calls }) => calls))
       for (const value of [...args, ...options, result]) use(value?.codec.typeName);
     const declares = (type) => used.has(type) && !declaredElsewhere.includes(type);

@@ -68,7 +68,8 @@ const conversions = {
 };
 
 /** These names would hide a global or another export in TypeScript. */
-export const typescriptName = (name) => ({ Event: "JobEvent", Backoff: "JobBackoff" })[name] ?? name;
+export const typescriptName = (name) =>
+  ({ Event: "JobEvent", Backoff: "JobBackoff", Agent: "AgentLimits" })[name] ?? name;
 
 /** Chooses the codec of a field from its type, its limits (`rules`) and its `sdk_field` option. */
 export function codecFor(field, rules, sdk, { typeName, format, conversion }) {

@@ -8,11 +8,12 @@ import { camel, documenter, pascal, withoutUnit } from "./model.mjs";
 const initialisms = /(Id|Url|Usd|Api|Sdk|Jq|Sso|Oidc|Saml|Rps)(?=s?([A-Z]|$))/g;
 const capitalized = (name) => name.replace(initialisms, (word) => word.toUpperCase());
 const exported = (name) => capitalized(pascal(name));
-const valueName = (value) =>
+export const valueName = (value) =>
   exported(value.goDisabledDoc ? "disabled" : withoutUnit(value)) +
   (value.shape === "list" && value.name === "state" ? "s" : "");
-const parameter = (value) => capitalized(camel(withoutUnit(value))).replace(/^(type|func|range|map|default)$/, "$1_");
-const wireName = ({ name }) => pascal(name);
+export const parameter = (value) =>
+  capitalized(camel(withoutUnit(value))).replace(/^(type|func|range|map|default)$/, "$1_");
+export const wireName = ({ name }) => pascal(name);
 const stubName = ({ name }) => name[0].toLowerCase() + name.slice(1, -"Service".length);
 const lowerFirst = (text) => text[0].toLowerCase() + text.slice(1);
 
@@ -45,13 +46,14 @@ export function goFiles(model) {
 
 /** The packages that generated code may use, in the two blocks of an import declaration. */
 const packages = [
-  ["context", "encoding/json", "iter", "time"],
+  ["cmp", "context", "encoding/json", "iter", "time"],
   [
     "connectrpc.com/connect",
     "corvo.dev/corvo",
     "corvo.dev/corvo/gen/go/corvo/v1",
     "corvo.dev/corvo/gen/go/corvo/v1/corvov1connect",
     "corvo.dev/corvo/internal/convert",
+    "corvo.dev/corvo/internal/core",
   ],
 ];
 
@@ -59,7 +61,7 @@ const linesOf = (code) =>
   code.flat(Number.POSITIVE_INFINITY).flatMap((text) => (text === false ? [] : (text?.split("\n") ?? [])));
 const isComment = (line) => /^\s*\/\//.test(line);
 
-function file(name, code) {
+export function file(name, code) {
   const statements = linesOf(code)
     .filter((line) => !isComment(line))
     .join("\n");
@@ -68,7 +70,10 @@ function file(name, code) {
     const isUsed = new RegExp(`\\b${alias || path.split("/").at(-1)}\\.[A-Z]`).test(statements);
     return isUsed ? [`\t${alias && `${alias} `}"${path}"`] : [];
   };
-  const imports = packages.map((block) => block.flatMap(importLine).join("\n")).join("\n\n");
+  const imports = packages
+    .map((block) => block.flatMap(importLine).join("\n"))
+    .filter(Boolean)
+    .join("\n\n");
   return [`package ${name}\n`, `import (\n${imports}\n)\n`, linesOf(code).map(withLongLiteralBroken)];
 }
 
@@ -81,7 +86,7 @@ function withLongLiteralBroken(line) {
 }
 
 /** Puts `corvo.` before these names, in code and in the links of comments. The name of a field or method stays as it is. */
-function qualified(code, names) {
+export function qualified(code, names) {
   const inCode = new RegExp(`(?<![\\w"]|[^.]\\.|^\\t|^func \\([^)]*\\) )(${names.join("|")})\\b`, "g");
   const inComment = new RegExp(`(?<=\\[)(${names.join("|")})(?=\\])`, "g");
   return linesOf(code).map((line) => line.replace(isComment(line) ? inComment : inCode, "corvo.$1"));
@@ -158,13 +163,13 @@ function packageCode(model, wholeModel) {
 /** The verb that connects a name to a comment, by the comment's first words. The last pattern matches a verb. */
 const verbs = [
   [/^(The|An?|One|Your|Something|This node's|When|Why|How|What|Whether|True|False|Up) /, "is "],
-  [/^(Every|All|Further|Details|Conditions|Links|Warnings|Limits on|Comma-separated) /, "holds "],
+  [/^(Every|All|Further|Details|Conditions|Labels|Links|Warnings|Limits on|Limits for|Comma-separated) /, "holds "],
   [/^Which /, "says "],
   [/^(?!This |Pass )(Permanently |[A-Z][a-z]*s,? )/, ""],
 ];
 
 /** By Go's convention, a comment starts with the name of what it describes. */
-function startingWith(name, comment, shape) {
+export function startingWith(name, comment, shape) {
   const text = comment.replace(/^Pass this value as/, "The value to pass as");
   const [, verb] = verbs.find(([pattern]) => pattern.test(text)) ?? [];
   if (verb === undefined) return text;
@@ -194,13 +199,13 @@ function isRestrictingText(value, isInput) {
   return isInput && value.rejectsEmpty && value.shape === "scalar" && wireType(value) === "string";
 }
 
-function typeOf(value, isInput) {
+export function typeOf(value, isInput) {
   if (isRestrictingText(value, isInput)) return `*${itemType(value, isInput)}`;
   const prefix = { list: "[]", map: "map[string]" }[value.shape] ?? (isPointer(value, isInput) ? "*" : "");
   return prefix + itemType(value, isInput);
 }
 
-function wireType({ field }) {
+export function wireType({ field }) {
   if (field.message)
     return field.message.name === "Timestamp" ? "*convert.Timestamp" : `*corvov1.${field.message.name}`;
   if (field.enum) return `corvov1.${field.enum.name}`;
@@ -234,7 +239,7 @@ function converted(value, isInput, given) {
   return `${helper}(${source}, func(item ${from}) ${to} { return ${each("item")} })`;
 }
 
-function decoded(value, message) {
+export function decoded(value, message) {
   if (!value.field) return converted(value, false, message);
   const owner = value.parent ? `${message}.Get${wireName(value.parent)}()` : message;
   const isScalarPointer = isPointer(value) && !value.codec.isMessage;

@@ -7,6 +7,7 @@ import { getOption, hasOption, ScalarType } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import { getComments } from "@bufbuild/protoplugin";
 import { checksFor, codecFor } from "./codecs.mjs";
+import { buildJobModel } from "./jobs/model.ts";
 
 /** Every client sets these request fields by itself. */
 const automaticFields = ["request_id", "validate_only", "min_index"];
@@ -46,9 +47,13 @@ export function buildModel(schema) {
     return name;
   }
 
-  /** Registers a message as a type of the SDKs. `use` is `input` or `output`, and a type can have both uses. */
+  /**
+   * Registers a message as a type of the SDKs. `use` is `input` or `output`, and a type can have both uses. It is `option`
+   * for a job option, whose type jobs/model.ts declares.
+   */
   function messageType(message, use) {
     const name = option(message, "sdk_type") || message.name.replace(/Response$/, "Result");
+    if (use === "option") return name;
     if (!types.has(name)) types.set(name, { name, message, doc: comment(message) });
     const type = types.get(name);
     if (type.message !== message) throw new Error(`Two messages are both named ${name} in the SDKs. Set sdk_type.`);
@@ -101,13 +106,11 @@ export function buildModel(schema) {
     const isTime = field.message?.name === "Timestamp";
     const typeName = field.enum ? enumType(field.enum) : field.message && !isTime && messageType(field.message, use);
     const enumName = (descriptor, key) => descriptor.message.field[key].enum.value[descriptor.value[key]].localName;
-    const codec = codecFor(field, rules, sdk, {
-      typeName,
-      format: enumName({ message: extensions.field.message, value: rules }, "format"),
-      conversion: enumName({ message: extensions.sdk_field.message, value: sdk }, "conversion"),
-    });
+    const format = enumName({ message: extensions.field.message, value: rules }, "format");
+    const conversion = enumName({ message: extensions.sdk_field.message, value: sdk }, "conversion");
+    const codec = codecFor(field, rules, sdk, { typeName, format, conversion });
     const name = sdk.name || field.name;
-    const allowed = allowedWords(field);
+    const allowed = allowedWords(field) ?? (use === "option" ? ownWords(field) : undefined);
     // The SDKs reject other words, so they leave out what a comment says about how the server treats such words.
     const leniency = / (Unknown \w+ [^.]*|The names are not case-sensitive)\./g;
     const doc = (sdk.doc || comment(field)).replace(allowed && use === "input" ? leniency : /^$/, "");
@@ -115,10 +118,14 @@ export function buildModel(schema) {
       field,
       parent,
       rules,
+      sdk,
+      format,
+      conversion,
+      allowed,
       codec,
       checks: checksFor(field, rules, codec, allowed),
       name: codec.isJson ? name.replace(/_json$/, "") : name,
-      doc: withLimit(doc, use === "input" ? rules : {}),
+      doc: withLimit(doc, use === "output" ? {} : rules),
       defaultNumber: sdk.defaultNumber,
       positional: sdk.positional,
       zeroIsUnset: sdk.zeroIsUnset,
@@ -192,9 +199,13 @@ export function buildModel(schema) {
     for (const method of service.methods)
       if (method.methodKind === "unary" && !option(method, "sdk").skip) group.calls.push(call(method, name));
   }
-  for (const message of files.flatMap((file) => file.messages)) {
-    if (option(message, "sdk_type") && !types.has(option(message, "sdk_type")) && !message.name.endsWith("Request"))
-      messageType(message, "output");
+  const messages = files.flatMap((file) => file.messages);
+  const named = (name) => messages.find((message) => message.name === name);
+  const jobs = buildJobModel({ message: named, comment, visibleFields, value });
+  for (const message of messages) {
+    const typeName = option(message, "sdk_type");
+    const isDeclared = types.has(typeName) || jobs.messages.some(({ name }) => name === typeName);
+    if (typeName && !isDeclared && !message.name.endsWith("Request")) messageType(message, "output");
     for (const field of message.fields) {
       const { type } = option(field, "sdk_field");
       const declared = files.flatMap((file) => file.enums).find((one) => one.name === type);
@@ -204,9 +215,8 @@ export function buildModel(schema) {
         wordTypes.set(type, { name: type, doc: comment(field), words: known });
     }
   }
-  const enqueueRequest = files.flatMap((file) => file.messages).find(({ name }) => name === "EnqueueRequest");
   return {
-    enqueueRequest,
+    jobs,
     services,
     groups: [...groups.values()],
     types: [...types.values()],
@@ -260,8 +270,8 @@ export function documenter({ groups }, language) {
     if (subject.codec?.isConverted) text = text.replace(/,? as (an RFC 3339 timestamp|a decimal string)[^.]*/, "");
     if (subject.codec?.isDuration && language.durationUnit !== undefined)
       text = text
-        .replace(/,? in (milli|micro)?seconds/, language.durationUnit)
-        .replace(/How many \w*seconds/, "How long");
+        .replace(/(,?) in (?:milli|micro)?seconds/, language.durationUnit && `$1${language.durationUnit}`)
+        .replace(/(How|how) many \w*seconds/, "$1 long");
     const line = new RegExp(`\\S.{0,${112 - prefix.length}}(?= |$)|\\S+`, "g");
     const paragraphs = text.split("\n").map((paragraph) => (paragraph.match(line) ?? []).map((one) => prefix + one));
     return paragraphs.flatMap((lines, i) => (i === 0 ? lines : [prefix.trimEnd(), ...lines]));

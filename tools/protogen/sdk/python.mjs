@@ -5,11 +5,12 @@ import { apply, literalsOf } from "./codecs.mjs";
 import { documenter, fileName, pascal, withoutUnit } from "./model.mjs";
 
 const isKeyword = (name) => ["from", "async", "in", "is", "global", "class", "import", "pass"].includes(name);
-const valueName = (value) => withoutUnit(value) + (isKeyword(value.name) ? "_" : "");
-const wire = (descriptor) => `${fileName(descriptor)}_pb2.${descriptor.name}`;
-const attribute = (owner, { name }) => (isKeyword(name) ? `getattr(${owner}, "${name}")` : `${owner}.${name}`);
-const keyword = ({ name }, code) => (isKeyword(name) ? `**convert.keyword("${name}", ${code})` : `${name}=${code}`);
-const converterName = (verb, { name }) => `${verb}_${name.replace(/(?<=.)[A-Z]/g, "_$&").toLowerCase()}`;
+export const valueName = (value) => withoutUnit(value) + (isKeyword(value.name) ? "_" : "");
+export const wire = (descriptor) => `${fileName(descriptor)}_pb2.${descriptor.name}`;
+export const attribute = (owner, { name }) => (isKeyword(name) ? `getattr(${owner}, "${name}")` : `${owner}.${name}`);
+export const keyword = ({ name }, code) =>
+  isKeyword(name) ? `**convert.keyword("${name}", ${code})` : `${name}=${code}`;
+export const converterName = (verb, { name }) => `${verb}_${name.replace(/(?<=.)[A-Z]/g, "_$&").toLowerCase()}`;
 
 /** These types are also options of a job, so flow.py defines them by hand. */
 const flowTypes = ["Flow", "LimitUse", "Sequence"];
@@ -19,11 +20,10 @@ const descriptions = {
   Explanation: 'f"job {self.job_id} of {self.queue!r} is {self.state}: {self.summary}"',
 };
 
-export function pythonFiles(model) {
-  const types = model.types.filter(({ name }) => !flowTypes.includes(name));
+/** Returns a function that prints a docstring in Google's style. `sections` maps a heading such as `Args` to its values. */
+export function docPrinter(model) {
   const document = documenter(model, { valueName, callName: ({ path }) => path, durationUnit: " in seconds" });
-  /** Returns a docstring in Google's style. `sections` maps a heading such as `Args` to the values that it lists. */
-  const doc = (subject, indent, sections = {}) => {
+  return (subject, indent, sections = {}) => {
     const siblings = Object.values(sections)
       .flat()
       .filter((value) => value.field);
@@ -44,6 +44,11 @@ export function pythonFiles(model) {
     const text = lines.join("\n").trimStart().replaceAll("\\", "\\\\");
     return `${indent}"""${text}${lines.length > 1 ? `\n${indent}` : ""}"""`;
   };
+}
+
+export function pythonFiles(model) {
+  const types = model.types.filter(({ name }) => !flowTypes.includes(name));
+  const doc = docPrinter(model);
   const modules = [...new Set([...model.services, ...types.map(({ message }) => message)].map(fileName))].sort();
   const imports = [
     "import builtins",
@@ -126,7 +131,7 @@ function isNoneIfEmpty({ codec, shape, rules, parent, field, zeroIsUnset }) {
   return isText && shape === "scalar" && !(rules.always || rules.required) && !parent && !field.proto.proto3Optional;
 }
 
-function typeOf(value, isInput) {
+export function typeOf(value, isInput) {
   const type = (isInput && value.codec.py[3]) || value.codec.py[0];
   if (value.shape === "list") return `${isInput ? "Sequence" : "list"}[${type}]`;
   if (value.shape === "map") return `${isInput ? "Mapping" : "dict"}[str, ${type}]`;
@@ -153,7 +158,7 @@ function read({ field, parent }, message) {
   return field ? attribute(parent ? attribute(message, parent) : message, field) : message;
 }
 
-function decoded(value, message) {
+export function decoded(value, message) {
   const code = converted(value, false, read(value, message));
   if (value.mayBeUnset) return `${code} if ${message}.HasField("${value.field.name}") else None`;
   return isNoneIfEmpty(value) ? `${code} or None` : code;

@@ -27,16 +27,37 @@ message SnoozeQueueResponse {
 }
 `;
 
-test("a new method becomes a documented call in every SDK and in the conformance runner", () => {
+const newOptions = `
+  // The region in which the job must run.
+  string region = 900 [(corvo.options.v1.field) = {max_length: 20 for_handlers: true}];
+  // How long the worker warms up, in milliseconds.
+  int64 warm_up_ms = 901 [(corvo.options.v1.field) = {unit: "ms" max: 60000}];
+  // The machine that the job needs.
+  Machine machine = 902 [(corvo.options.v1.field) = {for_handlers: true}];
+`;
+const newMessage = `
+// A kind of machine.
+message Machine {
+  // The number of cores.
+  int32 cores = 1 [(corvo.options.v1.field) = {max: 64}];
+}
+`;
+
+/** Generates the SDKs from a changed copy of the protos, and expects each file to contain its parts. */
+function expectGenerated(change: (protos: string) => void, expected: Record<string, string[]>): void {
   const folder = mkdtempSync(join(tmpdir(), "corvo-sdk-generator-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   for (const path of ["proto", "buf.yaml"]) cpSync(join(root, path), join(folder, path), { recursive: true });
   for (const path of ["node_modules", "tools"]) symlinkSync(join(root, path), join(folder, path));
-  writeFileSync(join(folder, "proto/corvo/v1/snooze.proto"), newService);
+  change(join(folder, "proto/corvo/v1"));
   const env = { ...process.env, PATH: `${root}/node_modules/.bin:${process.env.PATH}` };
   execFileSync("buf", ["generate", "--template", "tools/protogen/buf.gen.sdks.yaml"], { cwd: folder, env });
+  for (const [path, parts] of Object.entries(expected))
+    for (const part of parts) expect(readFileSync(join(folder, path), "utf8")).toContain(part);
+}
 
-  const expected = {
+test("a new method becomes a documented call in every SDK and in the conformance runner", () => {
+  expectGenerated((protos) => writeFileSync(join(protos, "snooze.proto"), newService), {
     "sdks/typescript/src/client/client-base.gen.ts": [
       "async snoozeQueue(name: string, options: SnoozeQueueOptions = {}): Promise<number> {",
       'checkOptions("snoozeQueue", options, { ...changeOptionNames, lengthMs: true });',
@@ -49,10 +70,37 @@ test("a new method becomes a documented call in every SDK and in the conformance
     "sdks/python/src/corvo/_gen/calls_gen.py": [
       "  async def snooze_queue(self, name: str, *, length: Duration | None = None, request_id: str | None = None) -> int:",
       "  def snooze_queue(self, name: str, *, length: Duration | None = None, request_id: str | None = None) -> int:",
-      "length: The length of the snooze in seconds. The longest allowed duration is 24 hours.",
+      "length: The length of the snooze, in seconds. The longest allowed duration is 24 hours.",
     ],
     "conformance/sdks/calls.gen.ts": ['"snoozeQueue": { method: snooze.SnoozeService.method.snoozeQueue'],
+  });
+});
+
+test("a new field of EnqueueRequest becomes a documented option in every SDK, which handlers can get", () => {
+  const addOptions = (protos: string) => {
+    const path = join(protos, "worker.proto");
+    const withFields = readFileSync(path, "utf8").replace(/^message EnqueueRequest \{.*?(?=^\})/ms, `$&${newOptions}`);
+    writeFileSync(path, withFields + newMessage);
   };
-  for (const [path, parts] of Object.entries(expected))
-    for (const part of parts) expect(readFileSync(join(folder, path), "utf8")).toContain(part);
+  expectGenerated(addOptions, {
+    "sdks/typescript/src/jobs/job-options.gen.ts": [
+      "  /** The region in which the job must run. */\n  region?: string;",
+      'convert.checkedDuration("warmUpMs", value, 60000, "ms")',
+      'convert.checkedInteger("machine.cores", value.cores, 0, 64)',
+    ],
+    "sdks/typescript/src/jobs/option-types.gen.ts": ["Machine"],
+    "sdks/typescript/src/jobs/fetched-job.gen.ts": ["readonly region: string | undefined;"],
+    "sdks/go/job_options.gen.go": [
+      "// WithRegion sets the region in which the job must run.\nfunc WithRegion(region string) EnqueueOption {",
+      "func WithWarmUp(d time.Duration) EnqueueOption {",
+      'between("machine.cores", value.Cores, 0, 64)',
+    ],
+    "sdks/go/delivery.gen.go": ["\tMachine *Machine\n", "d.Region = options.Region"],
+    "sdks/python/src/corvo/_jobs/job_options_gen.py": [
+      "region: The region in which the job must run.",
+      "    warm_up: Duration\n",
+      '__all__ = ["Agent", "EnqueueOptions", "Machine"]',
+    ],
+    "sdks/python/src/corvo/_jobs/fetched_job_gen.py": ["def machine(self) -> Machine | None:"],
+  });
 });

@@ -5,7 +5,7 @@ import { apply, literalsOf, typescriptName } from "./codecs.mjs";
 import { camel, documenter, fileName, pascal } from "./model.mjs";
 
 const valueName = ({ name }) => camel(name);
-const wire = (descriptor) => `${fileName(descriptor)}Pb.${descriptor.name}`;
+export const wire = (descriptor) => `${fileName(descriptor)}Pb.${descriptor.name}`;
 
 const pageDeclaration = `/** One page of a list. */
 export interface Page<Item> {
@@ -16,12 +16,17 @@ export interface Page<Item> {
 }
 `;
 
-export function typescriptFiles(model) {
+/** Returns a function that prints the comment of a subject. */
+export function docPrinter(model) {
   const document = documenter(model, { valueName, callName: ({ path }) => camel(path) });
-  const doc = (subject, indent, siblings) => {
+  return (subject, indent, siblings) => {
     const lines = document(subject, `${indent} * `, siblings).map((line) => line.replaceAll("*/", "*\\/"));
     return lines.length === 1 ? `${indent}/** ${lines[0].trim().slice(2)} */` : [`${indent}/**`, lines, `${indent} */`];
   };
+}
+
+export function typescriptFiles(model) {
+  const doc = docPrinter(model);
   const calls = model.groups.flatMap((group) => group.calls);
   const types = [
     model.wordTypes.map((type) => [
@@ -34,7 +39,7 @@ export function typescriptFiles(model) {
   ];
   const converters = [
     model.types.map((type) => [type.output && decoder(type), type.input && encoder(type)]),
-    emptyMessage(model.enqueueRequest),
+    emptyMessage(model.jobs.request),
   ];
   const [client, ...groups] = model.groups;
   const groupClasses = groups.map((group) => [
@@ -107,7 +112,7 @@ function typeExports({ types, wordTypes, groups }, ...others) {
 }
 
 /** Puts an import before the code for each of the candidates that the code uses. */
-function withImports(code, candidates) {
+export function withImports(code, candidates) {
   const lines = code.flat(Number.POSITIVE_INFINITY).filter((line) => line && !/^\s*\/?\*/.test(line));
   const words = new Set(
     lines
@@ -131,7 +136,7 @@ function withImports(code, candidates) {
   ];
 }
 
-function typeOf({ codec, shape }, modifier = "") {
+export function typeOf({ codec, shape }, modifier = "") {
   const [type] = codec.ts;
   if (shape === "list") return `${modifier}${type.includes("|") ? `(${type})` : type}[]`;
   return shape === "map" ? `Record<string, ${type}>` : type;
@@ -163,7 +168,7 @@ function read({ field, parent }, message) {
   return `${message}.${field.localName}`;
 }
 
-function decoded(value, message) {
+export function decoded(value, message) {
   const source = read(value, message);
   if (value.shape !== "message" || value.mayBeUnset) return converted(value, 1, source, value.mayBeUnset);
   return converted(value, 1, `${source} ?? create(${wire(value.field.message)}Schema)`);

@@ -28,7 +28,7 @@ export async function prepare(patch) {
 
 /** Returns Go code that lists the SDK's job options for reflection.go, because Go cannot look up a function by name. */
 function optionFunctions() {
-  const source = readFileSync(join(here, "../../../../sdks/go/job_options.go"), "utf8");
+  const source = readFileSync(join(here, "../../../../sdks/go/job_options.gen.go"), "utf8");
   const names = ["RequestID", ...[...source.matchAll(/^func With(\w+)\(.*\) EnqueueOption/gm)].map(([, name]) => name)];
   const lines = names.map((name) => `optionFunctions["${name.toLowerCase()}"] = corvo.With${name}\n`);
   return `package main\nimport "corvo.dev/corvo"\nfunc init() {\n${lines.join("")}}\n`;

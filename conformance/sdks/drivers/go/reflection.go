@@ -124,17 +124,25 @@ func encode(v reflect.Value) any {
 		}
 		return items
 	case reflect.Struct:
-		fields := object{}
-		for field, value := range v.Fields() {
-			name := capitals.ReplaceAllStringFunc(field.Name, func(s string) string { return s[:1] + strings.ToLower(s[1:]) })
-			if t := field.Type; t == reflect.TypeFor[time.Duration]() || t == reflect.TypeFor[*time.Duration]() {
-				name += "Ms"
-			}
-			fields[strings.ToLower(name[:1])+name[1:]] = encode(value)
-		}
-		return clean(fields)
+		return clean(encodeFields(v))
 	}
 	return v.Interface()
+}
+
+// encodeFields converts the exported fields of a struct, and does not read the others.
+func encodeFields(v reflect.Value) object {
+	fields := object{}
+	for field, value := range v.Fields() {
+		if !field.IsExported() {
+			continue
+		}
+		name := capitals.ReplaceAllStringFunc(field.Name, func(s string) string { return s[:1] + strings.ToLower(s[1:]) })
+		if t := field.Type; t == reflect.TypeFor[time.Duration]() || t == reflect.TypeFor[*time.Duration]() {
+			name += "Ms"
+		}
+		fields[strings.ToLower(name[:1])+name[1:]] = encode(value)
+	}
+	return fields
 }
 
 // invoke calls a generated method.

@@ -182,13 +182,10 @@ func deliveryOf(j *corvo.Delivery) object {
 	if err := errors.Join(j.LastCheckpoint(&checkpoint), j.Tags(&tags)); err != nil {
 		panic(err)
 	}
-	return clean(object{
-		"id": j.ID, "stableKey": j.StableKey, "queue": j.Queue, "attempt": j.Attempt, "maxAttempts": j.MaxAttempts, "leaseSeconds": j.Lease.Seconds(),
-		"fence": fence(j.Fence), "payload": j.RawPayload, "checkpoint": checkpoint, "tags": tags, "releases": j.Releases,
-		"revisionNote": j.RevisionNote, "agent": encoded(j.Agent), "flow": encoded(j.Flow),
-		"timeLimitMs": j.TimeLimit.Milliseconds(), "idempotencyKey": j.IdempotencyKey, "uniqueKey": j.UniqueKey,
-		"undoing": encoded(j.Undoing), "batch": encoded(j.Batch), "enqueuedAt": encoded(j.EnqueuedAt), "dueAt": encoded(j.DueAt),
-	})
+	fields := encodeFields(reflect.ValueOf(j).Elem())
+	fields["payload"], fields["checkpoint"], fields["tags"] = j.RawPayload, checkpoint, tags
+	fields["leaseSeconds"], fields["fence"] = j.Lease.Seconds(), fence(j.Fence)
+	return clean(fields)
 }
 
 type commitArgs struct {

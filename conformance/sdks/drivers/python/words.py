@@ -4,8 +4,8 @@ import math
 import re
 import traceback
 from dataclasses import fields, is_dataclass
-from datetime import datetime
-from typing import Any
+from datetime import datetime, timedelta
+from typing import Any, get_type_hints
 
 import corvo
 from corvo.admin import JobFilter
@@ -135,32 +135,16 @@ def added(job: corvo.Enqueued) -> dict[str, Any]:
 
 
 def delivery(job: corvo.FetchedJob[Any]) -> dict[str, Any]:
-    agent = job.agent
-    return clean(
-        {
-            "id": job.id,
-            "queue": job.queue,
-            "attempt": job.attempt,
-            "maxAttempts": job.max_attempts,
-            "leaseSeconds": job.lease,
-            "fence": str(job.fence),
-            "payload": job.payload,
-            "checkpoint": job.last_checkpoint,
-            "tags": job.tags,
-            "releases": job.releases,
-            "revisionNote": job.revision_note,
-            "flow": plain(job.flow),
-            "stableKey": job.stable_key,
-            "idempotencyKey": job.idempotency_key,
-            "uniqueKey": job.unique_key,
-            "batch": plain(job.batch),
-            "undoing": plain(job.undoing),
-            "enqueuedAt": plain(job.enqueued_at),
-            "dueAt": plain(job.due_at),
-            "timeLimitMs": job.time_limit and round(job.time_limit * 1000),
-            "agent": agent and {"iteration": agent.iteration, "totalCostUsd": agent.total_cost_usd},
-        }
-    )
+    found = {}
+    option_types = get_type_hints(corvo.EnqueueOptions)
+    for name, member in vars(corvo.FetchedJob).items():
+        if isinstance(member, property) and not name.startswith("_"):
+            value = getattr(job, name)
+            if option_types.get(name) == float | timedelta:
+                found[f"{camel(name)}Ms"] = value and round(value * 1000)
+            else:
+                found[camel(name)] = plain(value)
+    return clean(found | {"leaseSeconds": job.lease, "fence": str(job.fence), "checkpoint": job.last_checkpoint})
 
 
 def view(info: Any) -> dict[str, Any]:

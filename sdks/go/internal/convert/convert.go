@@ -83,7 +83,7 @@ func (c *Check) Enum(field, prefix string, numbers map[string]int32, word string
 // CheckedWord rejects a word that the server would ignore or replace with its default. An empty word means "not set".
 func CheckedWord[Word ~string](check *Check, field string, word Word, allowed ...string) Word {
 	if word != "" && !slices.Contains(allowed, string(word)) {
-		check.Report(core.Invalid(field, fmt.Sprintf("must be one of %q, not %.64q", allowed, word)))
+		check.Report(core.Invalid(field, fmt.Sprintf("must be one of %q, not %.64q", slices.Clone(allowed), word))) // the list stays on the stack
 	}
 	return word
 }
@@ -162,6 +162,29 @@ func TimeText(t time.Time) string {
 func ParseTime(text string) time.Time {
 	at, _ := time.Parse(time.RFC3339Nano, text)
 	return at
+}
+
+// TimeInID returns when a job was enqueued. The made-up IDs of tests contain no time, so those jobs were enqueued just now.
+func TimeInID(id string) time.Time {
+	if len(id) >= 20 {
+		if nanoseconds, _ := strconv.ParseInt(id[4:20], 16, 64); nanoseconds != 0 {
+			return time.Unix(0, nanoseconds).UTC()
+		}
+	}
+	return time.Now().UTC()
+}
+
+// UnixMilliOr returns the time otherwise if ms is 0.
+func UnixMilliOr(ms uint64, otherwise time.Time) time.Time {
+	if ms == 0 {
+		return otherwise
+	}
+	return time.UnixMilli(int64(ms)).UTC()
+}
+
+func ParseDuration(text string) time.Duration {
+	d, _ := time.ParseDuration(text) // The server has checked the text, which can also be empty.
+	return d
 }
 
 // PeriodText returns "" for 0, which is the server's default.

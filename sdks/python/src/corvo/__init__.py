@@ -60,10 +60,10 @@ from ._gen.flow_types import Flow as Flow, Sequence as Sequence, Use as Use
 from ._gen.types_gen import *  # noqa: F403 (its `__all__` lists only the everyday types, such as `JobInfo`)
 from ._gen.words_gen import *  # noqa: F403
 from ._jobs.cron import Cron as Cron
-from ._jobs.fetched_job import FetchedJob as FetchedJob
+from ._jobs.fetched_job_gen import FetchedJob as FetchedJob
 from ._jobs.flow import Collect as Collect, LimitReport as LimitReport
 from ._jobs.job import JobDefinition as JobDefinition, NewJob as NewJob, define_job as define_job
-from ._jobs.job_options import Agent as Agent, EnqueueOptions as EnqueueOptions
+from ._jobs.job_options_gen import *  # noqa: F403
 from ._jobs.jsonable import jsonable as jsonable
 from ._jobs.outcome import (
     Cancel as Cancel,

@@ -23,7 +23,7 @@ from typing import Any, NoReturn
 
 from ._client.client import connect
 from ._core.errors import CorvoError
-from ._jobs.fetched_job import FetchedJob
+from ._jobs.fetched_job_gen import FetchedJob
 from ._jobs.job import JobDefinition
 from ._jobs.pattern import Pattern
 from ._transport.connection import SDK_VERSION

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple, Unpack
 from google.protobuf.json_format import MessageToDict
 
 from ._jobs.job import JobDefinition, enqueue_request
-from ._jobs.job_options import EnqueueOptions
+from ._jobs.job_options_gen import EnqueueOptions
 
 __all__ = ["Row", "add", "add_async", "row"]
 

@@ -21,15 +21,14 @@ from ._client.client import Client
 from ._client.dev_server import DevServer
 from ._client.step_calls import OutputEntry, decode_entry
 from ._client.sync_client import SyncClient
-from ._core.conversions import millis, moment
+from ._core.conversions import moment
 from ._core.errors import error_of
 from ._core.payload import MISSING, optional_json, parsed
 from ._core.threads import run
 from ._gen.flow_types import Flow, decode_flow
 from ._gen.types_gen import Artifact, JobBatch, Undoing
-from ._jobs.flow import encode_flow
-from ._jobs.job import JobDefinition, OnError, flow_of
-from ._jobs.job_options import DEFAULT_BACKOFF
+from ._jobs.job import DEFAULT_BACKOFF, JobDefinition, OnError, enqueue_request, flow_of
+from ._jobs.job_options_gen import fetched_from
 from ._jobs.lease import LeaseState
 from ._jobs.outcome import Continue, Done, Failed, Final, Hold, Outcome, RateLimited, Retry, Snooze, Usage
 from ._jobs.requests import decode_usage
@@ -300,7 +299,8 @@ async def work[In](
 ) -> Worked:
     """Runs one job through its handler without a server. The payload and the result go through JSON.
 
-    A failed attempt is not retried. To test a handler that has steps, use the fixture `corvo_server` instead.
+    The job has the options of its definition. A failed attempt is not retried. To test a handler that has steps, use
+    the fixture `corvo_server` instead.
 
     Args:
         payload: The handler's payload. For a job that collects items, pass the list of items.
@@ -323,25 +323,26 @@ async def work[In](
     if not (job.pattern.matches(queue or "") and queue if job.pattern else queue in (None, job.queue)):
         raise ValueError(f"pass a queue that the handler for {job.queue!r} serves, not queue={queue!r}")
     wire = _Recording()
-    message = pb.FetchBatchJob(
+    own = {"max_attempts": max_attempts, "tags": tags, "idempotency_key": idempotency_key, "unique_key": unique_key}
+    options: Any = {**job.options, **{name: value for name, value in own.items() if value is not None}}
+    options["flow"] = flow_of(job, given[0] if job.collect else given, flow)
+    if checkpoint is not MISSING:
+        options["checkpoint"] = checkpoint
+    request = enqueue_request(queue or job.queue, MISSING, options)
+    lease = pb.FetchBatchJob(
         job_id="job_0",
-        queue=queue or job.queue,
         payload_json=job.payload.checked(given),
-        flow=encode_flow(flow_of(job, given[0] if job.collect else given, flow)),
-        time_limit_ms=millis("time_limit", job.options.get("time_limit")),
         attempt=attempt_number,
-        max_retries=max(max_attempts or job.options.get("max_attempts") or 3, attempt_number),
-        idempotency_key=idempotency_key,
-        unique_key=unique_key,
+        max_retries=max(request.max_retries or 3, attempt_number),
         batch=asdict(batch) if batch else None,
         due_ms=round(moment("due_at", due_at).timestamp() * 1000) if due_at else 0,
         undoing=_undoing_message(undoing) if undoing else None,
         lease_duration=60,
         fence=attempt_number,
-        checkpoint_json=optional_json(checkpoint, "checkpoint"),
-        tags_json=optional_json(tags or {}, "tags"),
         agent=pb.AgentState(iteration=attempt_number) if "agent" in job.options else None,
     )
+    message = fetched_from(request)
+    message.MergeFrom(lease)
     connection, lease_state = Connection(wire), LeaseState()
     with closing(StepHost(connection, asyncio.get_running_loop() if job.is_async else None)) as host:
         context = StepContext(host, message, lease_state)

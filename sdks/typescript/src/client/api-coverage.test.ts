@@ -14,7 +14,7 @@ import { EnqueueRequestSchema, JobOptionsSchema } from "@corvo/gen/corvo/v1/work
 import { expect, test } from "vitest";
 import { recorder } from "../fakes/without-server.js";
 import { CorvoClient, defineJob, type EnqueueOptions, type FollowUpOptions, followUp } from "../index.js";
-import { fieldsByOption } from "../jobs/job-options.js";
+import { fieldsByOption } from "../jobs/job-options.gen.js";
 
 /** Fields that need no option, by the reason. A name without a message stands for that field in every message. */
 const exempt = {

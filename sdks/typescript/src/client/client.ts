@@ -14,7 +14,7 @@ import { checkedInteger, checkedList, checkedText, checkedType, checkedWord, not
 import { decodeEvent, decodeJobInfo, decodeRestored } from "../gen/converters.gen.js";
 import type { EventType, JobEvent, JobInfo, Restored } from "../gen/types.gen.js";
 import type { JobDefinition } from "../jobs/job.js";
-import type { EnqueueOptions } from "../jobs/job-options.js";
+import type { EnqueueOptions } from "../jobs/job-options.gen.js";
 import { decodeOutputEntry, decodeSteps, type JobSteps, type OutputEntry } from "../jobs/job-records.js";
 import { withMinIndex } from "../transport/min-index.js";
 import type { Connecting } from "../transport/node-transport.js";

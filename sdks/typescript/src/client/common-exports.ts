@@ -7,15 +7,9 @@ export type { LogLevel } from "../core/job-output.js";
 export type { Backoff } from "../core/retry.js";
 export type * from "../gen/everyday-types.gen.js";
 export type { IterationOptions, Usage } from "../jobs/agent.js";
-export {
-  FetchedJob,
-  type HeartbeatResult,
-  type LeaseStatus,
-  type StopCause,
-  type WorkerFacts,
-  type WorkerOrder,
-} from "../jobs/fetched-job.js";
+export { FetchedJob } from "../jobs/fetched-job.gen.js";
 export type { FlowOptions, LimitUseOptions, SequenceOptions } from "../jobs/flow.js";
+export type { HeartbeatResult, LeaseStatus, StopCause, WorkerFacts, WorkerOrder } from "../jobs/heartbeat-result.js";
 export {
   type CollectingJobDefinition,
   type CollectOptions,
@@ -26,9 +20,9 @@ export {
   type JobDefinition,
   type JobName,
 } from "../jobs/job.js";
-export type { AgentLimits, EnqueueOptions, FollowUpOptions } from "../jobs/job-options.js";
 export type { FailureReason, JobSteps, OutputEntry, StepInfo, UndoInfo } from "../jobs/job-records.js";
 export type { LimitReport, LimitReportOptions } from "../jobs/limit-reports.js";
+export type * from "../jobs/option-types.gen.js";
 export type { JobToAdd } from "../jobs/requests.js";
 export type { JobSchedule, ScheduleOptions } from "../jobs/schedule-options.js";
 export type { StandardSchema } from "../jobs/schema.js";

@@ -3,7 +3,7 @@
 import { type JsonValue, toJson } from "@bufbuild/protobuf";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
-import type { EnqueueOptions } from "../jobs/job-options.js";
+import type { EnqueueOptions } from "../jobs/job-options.gen.js";
 import { applySchema, enqueueRequest } from "../jobs/requests.js";
 import { traced } from "../jobs/trace.js";
 import {

@@ -7,7 +7,7 @@ import { checkOptions } from "../core/option-names.js";
 import { SchedulesBase } from "../gen/calls.gen.js";
 import { checkedType, enumNumber } from "../gen/conversions.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
-import { enqueueOptionNames } from "../jobs/job-options.js";
+import { enqueueOptionNames } from "../jobs/job-options.gen.js";
 import { checkedRequest } from "../jobs/requests.js";
 import { type ScheduleOptions, scheduleOptionNames } from "../jobs/schedule-options.js";
 import { requireSame } from "../jobs/schema.js";

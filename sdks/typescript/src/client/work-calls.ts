@@ -16,16 +16,16 @@ import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { checkedDelayMs, checkedQueue, enumNumber } from "../gen/conversions.js";
 import type { Artifact } from "../gen/types.gen.js";
 import { type Usage, usageReport } from "../jobs/agent.js";
+import { FetchedJob } from "../jobs/fetched-job.gen.js";
 import {
-  FetchedJob,
   type HeartbeatResult,
   heartbeatResult,
   type StopCause,
   stopCauseOf,
   type WorkerFacts,
-} from "../jobs/fetched-job.js";
+} from "../jobs/heartbeat-result.js";
 import type { FollowUp, JobDefinition } from "../jobs/job.js";
-import { type EnqueueOptions, enqueueOptionNames } from "../jobs/job-options.js";
+import { type EnqueueOptions, enqueueOptionNames } from "../jobs/job-options.gen.js";
 import type { FailureReason } from "../jobs/job-records.js";
 import { encodeReports, type LimitReportOptions } from "../jobs/limit-reports.js";
 import { resultFields } from "../jobs/outcome.js";

@@ -20,6 +20,13 @@ test("work: the result, what was reported, and what was added", async () => {
   });
 });
 
+test("work: the handler gets the options of the definition and of the call", async () => {
+  const urgent = defineJob<number, unknown[]>("urgent", { priority: "high" });
+  const worker = new Worker(connect()).handle(urgent, (_, job) => [job.priority, job.uniqueKey, job.traceparent]);
+  const { result } = await work(worker, urgent, 1, { uniqueKey: "k", traceparent: "t" });
+  expect(result).toEqual(["high", "k", "t"]);
+});
+
 test("work: outcomes and errors", async () => {
   const worker = new Worker(connect(), { onError: (error) => (error === "known" ? outcome.discard() : undefined) });
   worker.handle("ends", (how) => {
@@ -90,7 +97,7 @@ test("recorder: remembers jobs; what needs a server is refused", async () => {
 });
 
 test("recorder: has the options as they were given, and no others", async () => {
-  const all: Required<Omit<EnqueueOptions, "scheduledAt">> = {
+  const all: EnqueueOptions = {
     tracestate: "a=1",
     ...{ traceparent: "00-1-2-01", priority: "high", uniqueKey: "key", uniquePeriodSeconds: 1, maxAttempts: 2 },
     ...{ backoff: "fixed", backoffBaseMs: 0, backoffMaxMs: 4, delayMs: 5, expireAfterMs: 6 },

@@ -7,9 +7,9 @@ import { BatchService } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { StepAction, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
-  type AgentConfig,
+  AgentStateSchema,
   type EnqueueRequest,
-  FetchBatchJobSchema,
+  type FetchBatchJob,
   JobBatchSchema,
   UndoingSchema,
   WorkerService,
@@ -19,11 +19,11 @@ import { jsonText } from "../core/json.js";
 import type { Artifact, JobBatch, Undoing } from "../gen/types.gen.js";
 import { type Usage, usageOf } from "../jobs/agent.js";
 import type { AnyJob, CollectingJobDefinition, JobDefinition } from "../jobs/job.js";
-import { decodeOptions, type EnqueueOptions } from "../jobs/job-options.js";
+import { decodeOptions, type EnqueueOptions, fetchedFrom } from "../jobs/job-options.gen.js";
 import { decodeOutputEntry, type OutputEntry } from "../jobs/job-records.js";
 import type { LimitReport } from "../jobs/limit-reports.js";
 import type { Verdict } from "../jobs/outcome.js";
-import { checked, collectsItems, enqueueRequest } from "../jobs/requests.js";
+import { checked, collectsItems, defaultBackoff, enqueueRequest } from "../jobs/requests.js";
 import { StepBackend } from "../steps/step-backend.js";
 import { attempt } from "../worker/attempt.js";
 import { Delivery } from "../worker/delivery.js";
@@ -147,11 +147,9 @@ class Recording {
   });
 
   add(request: EnqueueRequest): string {
-    const job = {
-      queue: request.queue,
-      payload: JSON.parse(request.payloadJson || "{}"),
-      options: decodeOptions(request),
-    };
+    const retryBackoff = request.retryBackoff === defaultBackoff ? "" : request.retryBackoff;
+    const options = decodeOptions({ ...request, retryBackoff });
+    const job = { queue: request.queue, payload: JSON.parse(request.payloadJson || "{}"), options };
     return `job_${this.added.push(job)}`;
   }
 
@@ -201,8 +199,7 @@ export async function work(worker: Worker, job: AnyJob, payload: unknown, option
   const { attempt: number = 1, retry = false, batch, undoing, ...others } = options;
   const request = collectsItems(job) ? collectedRequest(job, payload, others) : enqueueRequest(job, payload, others);
   await checked(job, request);
-  request.callbackOf = batch && create(JobBatchSchema, batch);
-  const leased = leasedJob(request, "job_0", number);
+  const leased = leasedJob(request, number, batch);
   leased.undoing = undoing && create(UndoingSchema, { ...undoing, resultJson: jsonText(undoing.result, "result") });
   const said = new Recording();
   const backend = new StepBackend(new CorvoClient({ transport: said.transport }));
@@ -225,22 +222,20 @@ export async function work(worker: Worker, job: AnyJob, payload: unknown, option
   }
 }
 
-function leasedJob(request: EnqueueRequest, jobId: string, number: number) {
-  const { queue, payloadJson, checkpointJson, tagsJson, maxRetries = 3, agent, flow, timeLimitMs } = request;
-  return create(FetchBatchJobSchema, {
-    ...{ jobId, queue, payloadJson, checkpointJson, tagsJson, attempt: number, leaseDuration: 60 },
-    ...{
-      maxRetries: Math.max(maxRetries, number),
-      fence: BigInt(number),
-      agent: agent && agentAt(agent, number),
-      flow,
-      timeLimitMs,
-      idempotencyKey: request.idempotencyKey,
-      uniqueKey: request.uniqueKey,
-      batch: request.callbackOf ?? (request.batchId ? { id: request.batchId } : undefined),
-      dueMs: request.scheduledAt ? BigInt(timestampMs(request.scheduledAt)) : BigInt(Date.now()) + request.delayMs,
-    },
-  });
+function leasedJob(request: EnqueueRequest, attempt: number, givenBatch: JobBatch | undefined): FetchBatchJob {
+  const { maxRetries = 3, agent, batchId, scheduledAt, delayMs } = request;
+  const batch = givenBatch ?? (batchId ? { id: batchId } : undefined);
+  return {
+    ...fetchedFrom(request),
+    jobId: "job_0",
+    attempt,
+    maxRetries: Math.max(maxRetries, attempt),
+    leaseDuration: 60,
+    fence: BigInt(attempt),
+    agent: agent && create(AgentStateSchema, { ...agent, $typeName: undefined, iteration: attempt }),
+    batch: batch && create(JobBatchSchema, batch),
+    dueMs: scheduledAt ? BigInt(timestampMs(scheduledAt)) : BigInt(Date.now()) + delayMs,
+  };
 }
 
 function summarize(
@@ -284,10 +279,6 @@ function collectedRequest(job: AnyJob, items: unknown, options: EnqueueOptions):
   if (!Array.isArray(items) || items.length === 0)
     throw new TypeError("This job collects items, so pass work() an array with at least one item.");
   return { ...enqueueRequest(job, items[0], options), payloadJson: jsonText(items, "payload") };
-}
-
-function agentAt({ maxIterations, maxCostUsd, iterationTimeout }: AgentConfig, iteration: number) {
-  return { maxIterations, maxCostUsd, iterationTimeout, iteration };
 }
 
 function wordFor({ call, by }: Verdict): Worked["outcome"] {

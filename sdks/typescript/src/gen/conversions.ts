@@ -106,17 +106,48 @@ export function checkedText(value: string, name: string): string {
   throw new RangeError(`Invalid ${name}: it contains half of a surrogate pair. Use valid Unicode.`);
 }
 
+/** The server cannot tell an empty key from no key, so it would accept every duplicate. */
+export function checkedKey(key: string, name: string): string {
+  if (key === "") throw new RangeError(`Invalid ${name}: it is empty. Pass a key, or leave ${name} out.`);
+  return checkedText(key, name);
+}
+
+/** Validates a duration and rounds it up to whole units. */
+export function checkedDuration(name: string, value: number, max: number, unit: string): number {
+  if (value >= 0 && value <= max) return Math.ceil(value);
+  throw new RangeError(`Invalid ${name} ${value}: use 0 to ${max} ${unit}.`);
+}
+
+/** The server reads 0 as no limit, but a caller who has computed it means that no time is left. */
+export function timeAllowed(name: string, value: number): number {
+  const remedy = "Skip a job that has no time left, or omit the option for no limit.";
+  if (value <= 0) throw new RangeError(`Invalid ${name} ${value}: it must be more than 0. ${remedy}`);
+  return value;
+}
+
+/** The server reads 0 as no limit, which is the opposite of what a caller would mean by it. */
+export function longestBackoff(name: string, ms: number): string {
+  if (ms === 0)
+    throw new RangeError(`Invalid ${name} 0: use the backoff "none" to retry at once, or Infinity for no limit.`);
+  return ms === Number.POSITIVE_INFINITY ? "0s" : `${checkedDelayMs(name, ms)}ms`;
+}
+
 /** The longest delay that the server accepts, which is 366 days. */
 const delayMsMax = 31_622_400_000;
 
 /** Validates a delay and rounds it up to whole milliseconds. The error names the option. */
 export function checkedDelayMs(name: string, ms: number): number {
-  if (ms >= 0 && ms <= delayMsMax) return Math.ceil(ms);
-  throw new RangeError(`Invalid ${name} ${ms}: use 0 to ${delayMsMax} ms (366 days).`);
+  return checkedDuration(name, ms, delayMsMax, "ms (366 days)");
 }
 
 /** A delay that is computed from a date, such as one in `Retry-After`, is negative once that date has passed. */
 export const remainingMs = (name: string, ms: number): number => checkedDelayMs(name, ms < 0 ? 0 : ms);
+
+/** Returns when a job was enqueued. The made-up IDs of tests contain no time, so those jobs were enqueued just now. */
+export function timeInId(id: string): Date {
+  const nanoseconds = /^job_([0-9a-f]{16})/.exec(id)?.[1];
+  return nanoseconds ? new Date(Number(BigInt(`0x${nanoseconds}`) / 1_000_000n)) : new Date();
+}
 
 /** Parses JSON text. The API uses an empty string for a missing value, for which this returns `empty`. */
 export function parseJson(text: string, empty?: unknown): unknown {

@@ -57,6 +57,12 @@ export type StepKind = "run" | "wait" | "call" | "question" | "sleep" | "start" 
 export type StepState = "open" | "completed" | "failed" | "cancelled";
 
 /**
+ * The job's priority within its queue. From highest to lowest, the priorities are `critical`, `high`, `normal`,
+ * and the digits `3` to `9`. `low` means `5`. The default is `normal`.
+ */
+export type Priority = "critical" | "high" | "normal" | "low" | "3" | "4" | "5" | "6" | "7" | "8" | "9" | 3 | 4 | 5 | 6 | 7 | 8 | 9;
+
+/**
  * How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
  * together from retrying together, use `full_jitter` (a random delay up to the exponential delay) or
  * `equal_jitter` (a random delay between half and all of the exponential delay). The default is `exponential`.
@@ -76,12 +82,6 @@ export type EventType = "enqueued" | "started" | "completed" | "failed" | "retri
  * job with steps stays unfinished until it has rolled back.
  */
 export type CancelStatus = "cancelled" | "cancelling";
-
-/**
- * The new priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the digits `3`
- * to `9`. `low` means `5`.
- */
-export type Priority = "critical" | "high" | "normal" | "low" | "3" | "4" | "5" | "6" | "7" | "8" | "9" | 3 | 4 | 5 | 6 | 7 | 8 | 9;
 
 /**
  * What happens when the budget is exceeded: `hold` (the default) holds jobs, `reject` rejects requests, and

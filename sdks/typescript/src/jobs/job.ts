@@ -4,7 +4,7 @@
 import { checkOptions } from "../core/option-names.js";
 import { checkedQueue } from "../gen/conversions.js";
 import { checkedSize, encodeFlow, type FlowOptions, mergedFlow } from "./flow.js";
-import { type EnqueueOptions, enqueueOptionNames, type FollowUpOptions } from "./job-options.js";
+import { type EnqueueOptions, enqueueOptionNames, type FollowUpOptions } from "./job-options.gen.js";
 import { type JobSchedule, jobScheduleNames } from "./schedule-options.js";
 import { listSchema, type SchemaInput, type SchemaOutput, type StandardSchema } from "./schema.js";
 

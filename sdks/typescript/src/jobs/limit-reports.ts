@@ -2,7 +2,7 @@
 
 import { checkOptions } from "../core/option-names.js";
 import { checkedText } from "../gen/conversions.js";
-import type { FetchedJob } from "./fetched-job.js";
+import type { FetchedJob } from "./fetched-job.gen.js";
 import { costMax } from "./flow.js";
 
 /** Tells one of a job's limits what happened during an attempt. It applies to the key that the job uses. */

@@ -6,7 +6,7 @@ import { checkOptions } from "../core/option-names.js";
 import { remainingMs } from "../gen/conversions.js";
 import type { Artifact } from "../gen/types.gen.js";
 import { type AckFields, type IterationOptions, usageReport } from "./agent.js";
-import type { FetchedJob } from "./fetched-job.js";
+import type { FetchedJob } from "./fetched-job.gen.js";
 import type { FailureReason } from "./job-records.js";
 import { checkedPauseMs, unusedLimitError } from "./limit-reports.js";
 

@@ -38,7 +38,7 @@ test("options of the definition, then those of the call; what is not given is no
 test("what no server could take is refused here, by name", () => {
   expect(() => enqueueRequest("q", () => 1, {})).toThrow("Invalid payload: a function cannot be serialized");
   expect(() => enqueueRequest("q", 1, { backoffBaseMs: Number.NaN })).toThrow(
-    "Invalid backoffBaseMs NaN: use a finite number that is 0 or more.",
+    "Invalid backoffBaseMs NaN: use 0 to 31622400000 ms.",
   );
   for (const maxAttempts of [Number.NaN, -1, 1.5, 1e9])
     expect(() => enqueueRequest("q", 1, { maxAttempts })).toThrow(

@@ -16,13 +16,7 @@ import { checkedQueue, defined } from "../gen/conversions.js";
 import { emptyEnqueueRequest } from "../gen/converters.gen.js";
 import { mergedFlow } from "./flow.js";
 import type { AnyJob, FollowUp, JobDefinition } from "./job.js";
-import {
-  defaultBackoff,
-  type EnqueueOptions,
-  enqueueOptionNames,
-  fieldsByOption,
-  serverBackoffMaxMs,
-} from "./job-options.js";
+import { type EnqueueOptions, enqueueOptionNames, fieldsByOption } from "./job-options.gen.js";
 import { outputJson } from "./schema.js";
 
 /** One job in a list for `enqueueMany`, `enqueueBatch` or `commit`. */
@@ -35,6 +29,11 @@ export interface JobToAdd<Payload> {
    */
   options?: EnqueueOptions & { requestId?: string };
 }
+
+/** It means `equal_jitter` unless the worker's definition has another. Without it, clients of Corvo 0.3 get exact delays. */
+export const defaultBackoff = "auto";
+/** For the same clients, the server applies its default maximum even to a longer first delay. */
+const serverBackoffMaxMs = 600_000;
 
 const jobOptionNames = { ...enqueueOptionNames, requestId: true } as const;
 const jobFieldNames = { job: true, payload: true, options: true } as const;
@@ -61,9 +60,8 @@ export function enqueueRequest(
   for (const name in options) {
     const value = options[name as keyof EnqueueOptions];
     const mapping = fieldsByOption[name];
-    // Plain JavaScript often passes null for "not set", but for a checkpoint null is a value.
-    if (mapping && value !== undefined && (value !== null || name === "checkpoint"))
-      (request as Record<keyof EnqueueRequest, unknown>)[mapping.field] = mapping.encode(value, name);
+    if (mapping && value !== undefined && (value !== null || mapping.takesNull))
+      (request as Record<keyof EnqueueRequest, unknown>)[mapping.field] = mapping.encode(value);
   }
   if ((options.backoffBaseMs ?? 0) > serverBackoffMaxMs) request.retryMaxDelay ||= "0s";
   return request;

@@ -1,7 +1,7 @@
 // The options of a schedule, which a job's definition and `client.schedules` both accept.
 import type { OptionNames } from "../core/option-names.js";
 import type { CatchUp, Overlap } from "../gen/types.gen.js";
-import type { EnqueueOptions } from "./job-options.js";
+import type { EnqueueOptions } from "./job-options.gen.js";
 
 /** The options of a schedule. */
 export interface ScheduleOptions {

@@ -1,6 +1,6 @@
 // Continues traces across jobs, if the application uses OpenTelemetry.
 import type { EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { FetchedJob } from "./fetched-job.js";
+import type { FetchedJob } from "./fetched-job.gen.js";
 
 type Api = typeof import("@opentelemetry/api");
 type Span = import("@opentelemetry/api").Span;

@@ -3,7 +3,7 @@
 import type { JobId } from "../core/enqueued.js";
 import type { Usage } from "../jobs/agent.js";
 import type { JobDefinition } from "../jobs/job.js";
-import type { EnqueueOptions } from "../jobs/job-options.js";
+import type { EnqueueOptions } from "../jobs/job-options.gen.js";
 import type { OutputCalls } from "../jobs/output-calls.js";
 import type { StandardSchema } from "../jobs/schema.js";
 

@@ -3,7 +3,7 @@ import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { checkOptions } from "../core/option-names.js";
 import { checkedList, checkedType } from "../gen/conversions.js";
 import type { AnyJob } from "../jobs/job.js";
-import { enqueueOptionNames } from "../jobs/job-options.js";
+import { enqueueOptionNames } from "../jobs/job-options.gen.js";
 import { checked, enqueueRequest, payloadText } from "../jobs/requests.js";
 import { traced } from "../jobs/trace.js";
 import type { Child, ChildOptions, StartOptions } from "./step-api.js";

@@ -1,7 +1,7 @@
 // What the steps of a job need from the worker that holds it. The worker's `Delivery` implements this and documents each member.
 import type { CorvoError } from "../core/errors.js";
 import type { HasOutput } from "../core/job-output.js";
-import type { FetchedJob } from "../jobs/fetched-job.js";
+import type { FetchedJob } from "../jobs/fetched-job.gen.js";
 import type { LimitReport } from "../jobs/limit-reports.js";
 import type { Ending, Verdict } from "../jobs/outcome.js";
 import type { StepBackend } from "./step-backend.js";

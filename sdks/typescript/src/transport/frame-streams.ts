@@ -6,20 +6,10 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { contentTypeStreamProto, endStreamFromJson } from "@connectrpc/connect/protocol-connect";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { FlowSchema } from "@corvo/gen/corvo/v1/flow_pb.js";
-import {
-  encodeLifecycleStreamRequest,
-  FetchBatchJobReader,
-  LifecycleStreamResponseReader,
-} from "@corvo/gen/corvo/v1/worker_fast.js";
-import {
-  AgentStateSchema,
-  type FetchBatchJob,
-  JobBatchSchema,
-  LifecycleStreamResponseSchema,
-  UndoingSchema,
-} from "@corvo/gen/corvo/v1/worker_pb.js";
+import { encodeLifecycleStreamRequest, LifecycleStreamResponseReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { ProbeSchedule } from "../core/retry.js";
+import { decodeFetchBatchJob, text } from "./decode-job.gen.js";
 import type { Endpoint } from "./endpoint.js";
 import { Frame, type FrameRequest, type FrameResponse, frameHeaders, frameMethod } from "./frames.js";
 import { cancelStream, type Http2Connection } from "./http2-connection.js";
@@ -256,7 +246,6 @@ class FrameStream {
 
 let writer = new Writer();
 const responseReader = new LifecycleStreamResponseReader();
-const jobReader = new FetchBatchJobReader();
 
 /** Returns the same bytes as a unary call would send, which the server requires of a repeated frame. */
 function encode(request: FrameRequest): Buffer {
@@ -282,46 +271,10 @@ function decode(r: LifecycleStreamResponseReader, bytes: Buffer): FrameResponse 
     leaseRevision: r.hasLeaseRevision ? BigInt(r.leaseRevision) : undefined,
     queueSetId: r.queueSetIdEnd > 0 ? bytes.toString("utf8", r.queueSetIdStart, r.queueSetIdEnd) : undefined,
   };
-  for (let i = 0; i < r.jobsCount; i++)
-    response.jobs.push(decodeJob(jobReader.read(bytes, r.jobsStart[i], r.jobsEnd[i]), bytes));
+  for (let i = 0; i < r.jobsCount; i++) response.jobs.push(decodeFetchBatchJob(bytes, r.jobsStart[i], r.jobsEnd[i]));
   for (let i = 0; i < r.outcomesCount; i++) response.outcomes.push(r.outcomes[i]);
   for (let i = 0; i < r.enqueueOutcomesCount; i++) response.enqueueOutcomes.push(r.enqueueOutcomes[i]);
   for (let i = 0; i < r.enqueuedJobIdsCount; i++)
     response.enqueuedJobIds.push(text(bytes, r.enqueuedJobIdsStart[i], r.enqueuedJobIdsEnd[i]));
   return response;
 }
-
-function decodeJob(r: FetchBatchJobReader, bytes: Buffer): FetchBatchJob {
-  return {
-    $typeName: "corvo.v1.FetchBatchJob",
-    jobId: text(bytes, r.jobIdStart, r.jobIdEnd),
-    queue: text(bytes, r.queueStart, r.queueEnd),
-    payloadJson: text(bytes, r.payloadJsonStart, r.payloadJsonEnd),
-    attempt: r.attempt,
-    maxRetries: r.maxRetries,
-    leaseDuration: r.leaseDuration,
-    checkpointJson: text(bytes, r.checkpointJsonStart, r.checkpointJsonEnd),
-    tagsJson: text(bytes, r.tagsJsonStart, r.tagsJsonEnd),
-    agent: r.hasAgent ? fromBinary(AgentStateSchema, bytes.subarray(r.agentStart, r.agentEnd)) : undefined,
-    fence: BigInt(r.fence),
-    revisionNote: text(bytes, r.revisionNoteStart, r.revisionNoteEnd),
-    releases: r.releases,
-    retried: r.retried,
-    traceparent: text(bytes, r.traceparentStart, r.traceparentEnd),
-    tracestate: text(bytes, r.tracestateStart, r.tracestateEnd),
-    startNow: r.startNow,
-    flow: r.hasFlow ? fromBinary(FlowSchema, bytes.subarray(r.flowStart, r.flowEnd)) : undefined,
-    timeLimitMs: BigInt(r.timeLimitMs),
-    stepsCursor: text(bytes, r.stepsCursorStart, r.stepsCursorEnd),
-    attemptsBefore: r.attemptsBefore,
-    undoing: r.hasUndoing ? fromBinary(UndoingSchema, bytes.subarray(r.undoingStart, r.undoingEnd)) : undefined,
-    idempotencyKey: text(bytes, r.idempotencyKeyStart, r.idempotencyKeyEnd),
-    uniqueKey: text(bytes, r.uniqueKeyStart, r.uniqueKeyEnd),
-    stableKey: text(bytes, r.stableKeyStart, r.stableKeyEnd),
-    batch: r.hasBatch ? fromBinary(JobBatchSchema, bytes.subarray(r.batchStart, r.batchEnd)) : undefined,
-    dueMs: r.dueMs === 0 ? 0n : BigInt(r.dueMs),
-  };
-}
-
-const text = (bytes: Buffer, start: number, end: number): string =>
-  end > start ? bytes.toString(undefined, start, end) : "";

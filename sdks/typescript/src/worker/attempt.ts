@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { scopes } from "../core/job-scope.js";
 import { jsonText } from "../core/json.js";
-import type { FetchedJob } from "../jobs/fetched-job.js";
+import type { FetchedJob } from "../jobs/fetched-job.gen.js";
 import { Outcome, type Verdict, verdictOnOutcome, verdictOnResult } from "../jobs/outcome.js";
 import { requireSame, type StandardSchema, validated } from "../jobs/schema.js";
 import { inTrace, isTracing } from "../jobs/trace.js";

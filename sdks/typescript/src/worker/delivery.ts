@@ -6,7 +6,7 @@ import { CorvoError, isLeaseLost } from "../core/errors.js";
 import { currentStep } from "../core/job-scope.js";
 import type { Usage } from "../jobs/agent.js";
 import { describe } from "../jobs/failure.js";
-import type { LeaseStatus, StopCause } from "../jobs/fetched-job.js";
+import type { LeaseStatus, StopCause } from "../jobs/heartbeat-result.js";
 import { type LimitReport, withCharge, withPause } from "../jobs/limit-reports.js";
 import type { Ending, Verdict } from "../jobs/outcome.js";
 import type { StepBackend } from "../steps/step-backend.js";

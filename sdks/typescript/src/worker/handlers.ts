@@ -3,7 +3,7 @@
 
 import { checkOptions } from "../core/option-names.js";
 import { matchesPattern } from "../core/queue-pattern.js";
-import type { FetchedJob } from "../jobs/fetched-job.js";
+import type { FetchedJob } from "../jobs/fetched-job.gen.js";
 import type { JobDefinition } from "../jobs/job.js";
 import type { Handling } from "./job-context.js";
 

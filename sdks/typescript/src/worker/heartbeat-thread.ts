@@ -6,7 +6,7 @@ import { type MessagePort, parentPort } from "node:worker_threads";
 import { createClient } from "@connectrpc/connect";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { defaultBackoff, repeat } from "../core/retry.js";
-import { type HeartbeatResult, heartbeatResult, type WorkerFacts } from "../jobs/fetched-job.js";
+import { type HeartbeatResult, heartbeatResult, type WorkerFacts } from "../jobs/heartbeat-result.js";
 import { type Connecting, openTransport } from "../transport/node-transport.js";
 import { type HealthAddress, serveHealth, WorkerCounters } from "./health.js";
 import { heartbeats, type Lease } from "./heartbeats.js";

@@ -1,7 +1,7 @@
 // The loop that renews a worker's leases at regular intervals.
 import { type CorvoError, toCorvoError } from "../core/errors.js";
 import { pause } from "../core/retry.js";
-import type { HeartbeatResult } from "../jobs/fetched-job.js";
+import type { HeartbeatResult } from "../jobs/heartbeat-result.js";
 
 /** Heartbeats are split into calls of this size, so that one call does not delay others on a busy server. */
 const jobsPerCall = 1_000;

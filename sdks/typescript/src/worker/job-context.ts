@@ -2,7 +2,7 @@
 import type { JobDefaultsInit } from "@corvo/gen/corvo/v1/worker_fast.js";
 import type { CommitOptions, Committed } from "../client/commit.js";
 import type { Usage } from "../jobs/agent.js";
-import type { FetchedJob } from "../jobs/fetched-job.js";
+import type { FetchedJob } from "../jobs/fetched-job.gen.js";
 import type { JobDefinition } from "../jobs/job.js";
 import type { OutputCalls } from "../jobs/output-calls.js";
 import type { StandardSchema } from "../jobs/schema.js";

@@ -9,7 +9,7 @@ import type { CorvoClient } from "../client/client.js";
 import type { Heartbeat } from "../client/work-calls.js";
 import { CorvoError } from "../core/errors.js";
 import { InFlight } from "../core/in-flight.js";
-import type { HeartbeatResult, WorkerFacts, WorkerOrder } from "../jobs/fetched-job.js";
+import type { HeartbeatResult, WorkerFacts, WorkerOrder } from "../jobs/heartbeat-result.js";
 import type { Delivery } from "./delivery.js";
 import type { HealthAddress, WorkerCounters } from "./health.js";
 import type { FromThread, ThreadSettings, ToThread } from "./heartbeat-thread.js";

@@ -1,7 +1,7 @@
 // The `job` that a handler receives. Each branch of a workflow has its own, and all of them share one delivery.
 import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { HasOutput } from "../core/job-output.js";
-import { FetchedJob } from "../jobs/fetched-job.js";
+import { FetchedJob } from "../jobs/fetched-job.gen.js";
 import { type OutputCalls, OutputWriter } from "../jobs/output-calls.js";
 import type { Call } from "../steps/step-call.js";
 import * as calls from "../steps/step-calls.js";

@@ -6,7 +6,8 @@ import type { CorvoError } from "../core/errors.js";
 import { checkedChoice, checkOptions, type OptionNames } from "../core/option-names.js";
 import { checkedMs } from "../core/retry.js";
 import { describe } from "../jobs/failure.js";
-import type { FetchedJob, WorkerOrder } from "../jobs/fetched-job.js";
+import type { FetchedJob } from "../jobs/fetched-job.gen.js";
+import type { WorkerOrder } from "../jobs/heartbeat-result.js";
 import { type HealthAddress, healthAddress } from "./health.js";
 import type { OnError } from "./job-context.js";
 

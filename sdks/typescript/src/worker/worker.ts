@@ -5,7 +5,7 @@ import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { checkedMs } from "../core/retry.js";
 import { checkedLimit, checkedQueue } from "../gen/conversions.js";
 import { describe } from "../jobs/failure.js";
-import type { WorkerFacts, WorkerOrder } from "../jobs/fetched-job.js";
+import type { WorkerFacts, WorkerOrder } from "../jobs/heartbeat-result.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
 import { jobDefaultsOf } from "../jobs/requests.js";
 import { sdkName, sdkVersion } from "../transport/transport-options.js";

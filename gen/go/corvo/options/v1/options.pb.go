@@ -392,6 +392,10 @@ const (
 	SdkConversion_SDK_CONVERSION_AT_LEAST_ONE SdkConversion = 9
 	// The tags of an approval policy become a map of strings. In a result, the map includes `tag_key` and `tag_value`.
 	SdkConversion_SDK_CONVERSION_POLICY_TAGS SdkConversion = 10
+	// For a job option in milliseconds, a negative value counts as 0, because programs compute a delay from a date.
+	SdkConversion_SDK_CONVERSION_DELAY SdkConversion = 11
+	// For the longest backoff, infinity becomes `0s`, which means no limit. Only Go, which has no infinity, accepts 0.
+	SdkConversion_SDK_CONVERSION_LONGEST_BACKOFF SdkConversion = 12
 )
 
 // Enum value maps for SdkConversion.
@@ -408,6 +412,8 @@ var (
 		8:  "SDK_CONVERSION_NEGATED",
 		9:  "SDK_CONVERSION_AT_LEAST_ONE",
 		10: "SDK_CONVERSION_POLICY_TAGS",
+		11: "SDK_CONVERSION_DELAY",
+		12: "SDK_CONVERSION_LONGEST_BACKOFF",
 	}
 	SdkConversion_value = map[string]int32{
 		"SDK_CONVERSION_UNSPECIFIED":      0,
@@ -421,6 +427,8 @@ var (
 		"SDK_CONVERSION_NEGATED":          8,
 		"SDK_CONVERSION_AT_LEAST_ONE":     9,
 		"SDK_CONVERSION_POLICY_TAGS":      10,
+		"SDK_CONVERSION_DELAY":            11,
+		"SDK_CONVERSION_LONGEST_BACKOFF":  12,
 	}
 )
 
@@ -1638,6 +1646,12 @@ type SdkField struct {
 	// For a field named `enabled`, the comment of the field `Disabled` that Go has in its place. The negation lets a Go
 	// struct's zero value mean "enabled".
 	GoDisabledDoc string `protobuf:"bytes,13,opt,name=go_disabled_doc,json=goDisabledDoc,proto3" json:"go_disabled_doc,omitempty"`
+	// For a job option, the SDKs reject 0 or an empty string, because the server would take it for "not set".
+	RejectsZero bool `protobuf:"varint,325,opt,name=rejects_zero,json=rejectsZero,proto3" json:"rejects_zero,omitempty"`
+	// For a job option whose value belongs to a single job. Python's type for the options of a definition leaves it out.
+	PerCall bool `protobuf:"varint,326,opt,name=per_call,json=perCall,proto3" json:"per_call,omitempty"`
+	// For a job option, the name of the parameter of Go's function, if the default reads badly.
+	GoParameter   string `protobuf:"bytes,327,opt,name=go_parameter,json=goParameter,proto3" json:"go_parameter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1759,6 +1773,27 @@ func (x *SdkField) GetZeroIsUnset() bool {
 func (x *SdkField) GetGoDisabledDoc() string {
 	if x != nil {
 		return x.GoDisabledDoc
+	}
+	return ""
+}
+
+func (x *SdkField) GetRejectsZero() bool {
+	if x != nil {
+		return x.RejectsZero
+	}
+	return false
+}
+
+func (x *SdkField) GetPerCall() bool {
+	if x != nil {
+		return x.PerCall
+	}
+	return false
+}
+
+func (x *SdkField) GetGoParameter() string {
+	if x != nil {
+		return x.GoParameter
 	}
 	return ""
 }
@@ -2038,7 +2073,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\bSdkGroup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03doc\x18\x02 \x01(\tR\x03doc\x12\x1a\n" +
-	"\bextended\x18\x03 \x01(\bR\bextended\"\xa0\x03\n" +
+	"\bextended\x18\x03 \x01(\bR\bextended\"\x84\x04\n" +
 	"\bSdkField\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04skip\x18\x02 \x01(\bR\x04skip\x12\x10\n" +
@@ -2058,7 +2093,10 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"positional\x18\v \x01(\bR\n" +
 	"positional\x12'\n" +
 	"\rzero_is_unset\x18\f \x01(\bH\x00R\vzeroIsUnset\x88\x01\x01\x12&\n" +
-	"\x0fgo_disabled_doc\x18\r \x01(\tR\rgoDisabledDocB\x10\n" +
+	"\x0fgo_disabled_doc\x18\r \x01(\tR\rgoDisabledDoc\x12\"\n" +
+	"\frejects_zero\x18\xc5\x02 \x01(\bR\vrejectsZero\x12\x1a\n" +
+	"\bper_call\x18\xc6\x02 \x01(\bR\aperCall\x12\"\n" +
+	"\fgo_parameter\x18\xc7\x02 \x01(\tR\vgoParameterB\x10\n" +
 	"\x0e_zero_is_unset*\x93\x03\n" +
 	"\x06Format\x12\x16\n" +
 	"\x12FORMAT_UNSPECIFIED\x10\x00\x12\x13\n" +
@@ -2111,7 +2149,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\tSCOPE_JOB\x10\x03\x12\x13\n" +
 	"\x0fSCOPE_NAMESPACE\x10\x04\x12\x11\n" +
 	"\rSCOPE_CLUSTER\x10\x05\x12\x19\n" +
-	"\x15SCOPE_WHOLE_NAMESPACE\x10\x06*\xea\x02\n" +
+	"\x15SCOPE_WHOLE_NAMESPACE\x10\x06*\xa8\x03\n" +
 	"\rSdkConversion\x12\x1e\n" +
 	"\x1aSDK_CONVERSION_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18SDK_CONVERSION_TIME_TEXT\x10\x01\x12#\n" +
@@ -2124,7 +2162,9 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x16SDK_CONVERSION_NEGATED\x10\b\x12\x1f\n" +
 	"\x1bSDK_CONVERSION_AT_LEAST_ONE\x10\t\x12\x1e\n" +
 	"\x1aSDK_CONVERSION_POLICY_TAGS\x10\n" +
-	":S\n" +
+	"\x12\x18\n" +
+	"\x14SDK_CONVERSION_DELAY\x10\v\x12\"\n" +
+	"\x1eSDK_CONVERSION_LONGEST_BACKOFF\x10\f:S\n" +
 	"\x05field\x12\x1d.google.protobuf.FieldOptions\x18ц\x03 \x01(\v2\x1c.corvo.options.v1.FieldRulesR\x05field:W\n" +
 	"\x06method\x12\x1e.google.protobuf.MethodOptions\x18҆\x03 \x01(\v2\x1d.corvo.options.v1.MethodRulesR\x06method:R\n" +
 	"\x06access\x12\x1e.google.protobuf.MethodOptions\x18Ԇ\x03 \x01(\v2\x18.corvo.options.v1.AccessR\x06access:U\n" +

@@ -76,6 +76,8 @@ class SdkConversion(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     SDK_CONVERSION_NEGATED: _ClassVar[SdkConversion]
     SDK_CONVERSION_AT_LEAST_ONE: _ClassVar[SdkConversion]
     SDK_CONVERSION_POLICY_TAGS: _ClassVar[SdkConversion]
+    SDK_CONVERSION_DELAY: _ClassVar[SdkConversion]
+    SDK_CONVERSION_LONGEST_BACKOFF: _ClassVar[SdkConversion]
 FORMAT_UNSPECIFIED: Format
 FORMAT_DURATION: Format
 FORMAT_PERIOD: Format
@@ -130,6 +132,8 @@ SDK_CONVERSION_QUEUE_NAME: SdkConversion
 SDK_CONVERSION_NEGATED: SdkConversion
 SDK_CONVERSION_AT_LEAST_ONE: SdkConversion
 SDK_CONVERSION_POLICY_TAGS: SdkConversion
+SDK_CONVERSION_DELAY: SdkConversion
+SDK_CONVERSION_LONGEST_BACKOFF: SdkConversion
 FIELD_FIELD_NUMBER: _ClassVar[int]
 field: _descriptor.FieldDescriptor
 METHOD_FIELD_NUMBER: _ClassVar[int]
@@ -362,7 +366,7 @@ class SdkGroup(_message.Message):
     def __init__(self, name: _Optional[str] = ..., doc: _Optional[str] = ..., extended: _Optional[bool] = ...) -> None: ...
 
 class SdkField(_message.Message):
-    __slots__ = ("name", "skip", "doc", "conversion", "type", "words", "extra_words", "max", "lift", "default_number", "positional", "zero_is_unset", "go_disabled_doc")
+    __slots__ = ("name", "skip", "doc", "conversion", "type", "words", "extra_words", "max", "lift", "default_number", "positional", "zero_is_unset", "go_disabled_doc", "rejects_zero", "per_call", "go_parameter")
     NAME_FIELD_NUMBER: _ClassVar[int]
     SKIP_FIELD_NUMBER: _ClassVar[int]
     DOC_FIELD_NUMBER: _ClassVar[int]
@@ -376,6 +380,9 @@ class SdkField(_message.Message):
     POSITIONAL_FIELD_NUMBER: _ClassVar[int]
     ZERO_IS_UNSET_FIELD_NUMBER: _ClassVar[int]
     GO_DISABLED_DOC_FIELD_NUMBER: _ClassVar[int]
+    REJECTS_ZERO_FIELD_NUMBER: _ClassVar[int]
+    PER_CALL_FIELD_NUMBER: _ClassVar[int]
+    GO_PARAMETER_FIELD_NUMBER: _ClassVar[int]
     name: str
     skip: bool
     doc: str
@@ -389,4 +396,7 @@ class SdkField(_message.Message):
     positional: bool
     zero_is_unset: bool
     go_disabled_doc: str
-    def __init__(self, name: _Optional[str] = ..., skip: _Optional[bool] = ..., doc: _Optional[str] = ..., conversion: _Optional[_Union[SdkConversion, str]] = ..., type: _Optional[str] = ..., words: _Optional[_Iterable[str]] = ..., extra_words: _Optional[_Iterable[str]] = ..., max: _Optional[int] = ..., lift: _Optional[_Iterable[str]] = ..., default_number: _Optional[int] = ..., positional: _Optional[bool] = ..., zero_is_unset: _Optional[bool] = ..., go_disabled_doc: _Optional[str] = ...) -> None: ...
+    rejects_zero: bool
+    per_call: bool
+    go_parameter: str
+    def __init__(self, name: _Optional[str] = ..., skip: _Optional[bool] = ..., doc: _Optional[str] = ..., conversion: _Optional[_Union[SdkConversion, str]] = ..., type: _Optional[str] = ..., words: _Optional[_Iterable[str]] = ..., extra_words: _Optional[_Iterable[str]] = ..., max: _Optional[int] = ..., lift: _Optional[_Iterable[str]] = ..., default_number: _Optional[int] = ..., positional: _Optional[bool] = ..., zero_is_unset: _Optional[bool] = ..., go_disabled_doc: _Optional[str] = ..., rejects_zero: _Optional[bool] = ..., per_call: _Optional[bool] = ..., go_parameter: _Optional[str] = ...) -> None: ...

@@ -10,7 +10,7 @@ from .._core.conversions import Duration, one_of, seconds, whole
 from .._core.foreign_errors import DEFAULT_URL
 from .._gen.types_gen import JobInfo
 from .._jobs.job import JobDefinition
-from .._jobs.job_options import EnqueueOptions
+from .._jobs.job_options_gen import EnqueueOptions
 from .._transport.connection import Connection
 from .._transport.servers import Servers, Tls, addresses
 from .._transport.wire import Awaiting, Blocking

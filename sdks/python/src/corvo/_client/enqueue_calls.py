@@ -12,7 +12,7 @@ from .._core.enqueued import Enqueued
 from .._core.payload import MISSING
 from .._core.threads import PerLoop
 from .._jobs.job import JobDefinition, NewJob, enqueue_request, later_options, payload_text, queue_of
-from .._jobs.job_options import EnqueueOptions
+from .._jobs.job_options_gen import EnqueueOptions
 from .._jobs.requests import check_jobs_fit, new_request_id
 from .._transport.connection import Connection
 from .._transport.wire import Awaiting

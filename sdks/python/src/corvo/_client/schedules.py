@@ -10,7 +10,7 @@ from .._gen.calls_gen import SchedulesBase
 from .._gen.words_gen import CatchUp, Overlap
 from .._jobs.cron import Cron
 from .._jobs.job import JobDefinition, enqueue_request
-from .._jobs.job_options import JobOptions
+from .._jobs.job_options_gen import JobOptions
 from .._transport.connection import Connection
 
 

@@ -31,12 +31,12 @@ from .._gen.words_gen import JobState
 from .._gen.words_gen import OnExceed
 from .._gen.words_gen import Overlap
 from .._gen.words_gen import Priority
-from .._jobs.fetched_job import FetchedJob
+from .._jobs.fetched_job_gen import FetchedJob
 from .._jobs.flow import LimitReport
 from .._jobs.job import JobDefinition
 from .._jobs.job import NewJob
-from .._jobs.job_options import EnqueueOptions
-from .._jobs.job_options import JobOptions
+from .._jobs.job_options_gen import EnqueueOptions
+from .._jobs.job_options_gen import JobOptions
 from .._jobs.outcome import Usage
 from .admin_calls import Access
 from .admin_calls import Batches

@@ -12,7 +12,7 @@ from .._core.conversions import Duration, enum_word, millis, seconds, whole, wor
 from .._core.errors import frame_error
 from .._core.payload import MISSING, object_json, optional_json, parsed
 from .._gen.types_gen import Artifact
-from .._jobs.fetched_job import FetchedJob
+from .._jobs.fetched_job_gen import FetchedJob
 from .._jobs.flow import LimitReport, encode_reports
 from .._jobs.job import JobDefinition, NewJob, queue_of
 from .._jobs.outcome import Usage

@@ -6,6 +6,7 @@ function that takes an option's name raises `ValueError` with that name if the v
 
 import dataclasses
 import math
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -45,6 +46,27 @@ def millis(name: str, value: Duration | None, least: float = 0) -> int:
     return 0 if value is None else math.ceil(round(seconds(name, value, least) * 1000, 6))
 
 
+def time_allowed(name: str, value: Duration) -> float:
+    """The server reads 0 as no limit, but a caller who has computed it means that no time is left."""
+    number = value.total_seconds() if isinstance(value, timedelta) else value
+    if number <= 0:
+        raise ValueError(f"{name} must be more than 0; skip a job that has no time left, or omit {name} for no limit")
+    return max(number, 1e-6)  # Less would be rounded to 0.
+
+
+def longest_backoff(name: str, value: Duration) -> str:
+    """The server reads 0 as no limit, which is the opposite of what a caller would mean by it."""
+    if not value:
+        raise ValueError(f'{name} must be more than 0; use backoff="none" to retry at once, or math.inf for no limit')
+    return "0s" if value == math.inf else f"{millis(name, value)}ms"
+
+
+def parse_duration(text: str) -> float:
+    """Converts a duration that the server has accepted, such as `1m30s`, to seconds."""
+    units = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
+    return round(sum(float(number) * units[unit] for number, unit in re.findall(r"([\d.]+)([^\d.]+)", text)), 9)
+
+
 def whole(name: str, value: int, least: int, most: int) -> int:
     """Checks that a value is a whole number between `least` and `most`."""
     if isinstance(value, int) and least <= value <= most:
@@ -72,6 +94,13 @@ def short(name: str, value: str, most: int = 255, least: int = 0) -> str:
     raise ValueError(f"{name} must have {least} to {most} bytes, not {size}")
 
 
+def key(name: str, value: str, most: int) -> str:
+    """The server cannot tell an empty key from no key, so it would accept every duplicate."""
+    if value == "":
+        raise ValueError(f"{name} is empty; pass a key, or leave {name} out")
+    return short(name, value, most)
+
+
 def queue_name(name: str) -> str:
     """Checks the name of a queue. It rejects wildcards, because the server would take `*` literally."""
     if "*" in name:
@@ -94,9 +123,16 @@ def timestamp(name: str, value: datetime) -> Timestamp:
     return message
 
 
-def duration_in(name: str, value: Duration, per_second: float) -> int:
+def time_in_id(job_id: str) -> datetime:
+    """Returns when a job was enqueued."""
+    if len(job_id) < 20:  # The made-up IDs of tests contain no time, so those jobs were enqueued just now.
+        return datetime.now(UTC)
+    return datetime.fromtimestamp(0, UTC) + timedelta(microseconds=int(job_id[4:20], 16) // 1000)
+
+
+def duration_in(name: str, value: Duration, per_second: float, most: float = YEAR) -> int:
     """Converts a duration to a whole number of units, rounded up. One second has `per_second` of these units."""
-    return math.ceil(round(seconds(name, value) * per_second, 6))
+    return math.ceil(round(seconds(name, value, 0, most) * per_second, 6))
 
 
 def items[T](name: str, values: Sequence[T]) -> Sequence[T]:

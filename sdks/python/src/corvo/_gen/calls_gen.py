@@ -30,10 +30,10 @@ from .words_gen import (
     CatchUp,
     StepKind,
     StepState,
+    Priority,
     Backoff,
     EventType,
     CancelStatus,
-    Priority,
     OnExceed,
     BulkAction,
 )
@@ -1128,7 +1128,7 @@ class Limits(Calls):
             breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. Only the
                 first failure of each job or step counts. The default is 5. The largest allowed value is
                 1,000,000.
-            breaker_give_up: How long a key can stay tripped before its failures use attempts again in
+            breaker_give_up: How long a key can stay tripped before its failures use attempts again, in
                 seconds. The default is a day. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
@@ -1234,7 +1234,7 @@ class Limits(Calls):
             name: The name of the limit.
             key: The key to pause. The empty key stands for the jobs that use the limit without a key, and
                 not for all keys.
-            duration: How long the pause lasts in seconds. By default it lasts until you resume the key. If
+            duration: How long the pause lasts, in seconds. By default it lasts until you resume the key. If
                 the key is already paused, the pause that expires later applies. The longest allowed duration is
                 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -1831,8 +1831,8 @@ class ClientBase(Calls):
             queue: The name of the queue.
             rate: The maximum number of jobs that can start within one window. The largest allowed value is
                 1,000,000.
-            window: The length of the rate limit's sliding window in seconds. The longest allowed duration is
-                24 hours.
+            window: The length of the rate limit's sliding window, in seconds. The longest allowed duration
+                is 24 hours.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -2362,7 +2362,7 @@ class ClientBase(Calls):
 
         Args:
             name: The name of the queue.
-            ageing: How long a job must wait to gain one priority level in seconds. Send 0 to turn ageing
+            ageing: How long a job must wait to gain one priority level, in seconds. Send 0 to turn ageing
                 off. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
@@ -2458,11 +2458,11 @@ class ClientBase(Calls):
 
         Args:
             queue: The name of the queue.
-            completed: How long completed jobs are kept in seconds. With 0, they are deleted after one to
+            completed: How long completed jobs are kept, in seconds. With 0, they are deleted after one to
                 three seconds. The longest allowed duration is 36,600 days.
-            dead: How long dead jobs are kept in seconds. With 0, they are deleted after one to three
+            dead: How long dead jobs are kept, in seconds. With 0, they are deleted after one to three
                 seconds. The longest allowed duration is 36,600 days.
-            cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted after one to
+            cancelled: How long cancelled jobs are kept, in seconds. With 0, they are deleted after one to
                 three seconds. The longest allowed duration is 36,600 days.
             max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above this
                 limit, the oldest completed jobs are deleted early, then cancelled ones, and dead ones last.
@@ -3156,7 +3156,7 @@ class SyncLimits(SyncCalls):
             breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. Only the
                 first failure of each job or step counts. The default is 5. The largest allowed value is
                 1,000,000.
-            breaker_give_up: How long a key can stay tripped before its failures use attempts again in
+            breaker_give_up: How long a key can stay tripped before its failures use attempts again, in
                 seconds. The default is a day. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
@@ -3226,7 +3226,7 @@ class SyncLimits(SyncCalls):
             name: The name of the limit.
             key: The key to pause. The empty key stands for the jobs that use the limit without a key, and
                 not for all keys.
-            duration: How long the pause lasts in seconds. By default it lasts until you resume the key. If
+            duration: How long the pause lasts, in seconds. By default it lasts until you resume the key. If
                 the key is already paused, the pause that expires later applies. The longest allowed duration is
                 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -3660,8 +3660,8 @@ class SyncClientBase(SyncCalls):
             queue: The name of the queue.
             rate: The maximum number of jobs that can start within one window. The largest allowed value is
                 1,000,000.
-            window: The length of the rate limit's sliding window in seconds. The longest allowed duration is
-                24 hours.
+            window: The length of the rate limit's sliding window, in seconds. The longest allowed duration
+                is 24 hours.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -4046,7 +4046,7 @@ class SyncClientBase(SyncCalls):
 
         Args:
             name: The name of the queue.
-            ageing: How long a job must wait to gain one priority level in seconds. Send 0 to turn ageing
+            ageing: How long a job must wait to gain one priority level, in seconds. Send 0 to turn ageing
                 off. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
@@ -4112,11 +4112,11 @@ class SyncClientBase(SyncCalls):
 
         Args:
             queue: The name of the queue.
-            completed: How long completed jobs are kept in seconds. With 0, they are deleted after one to
+            completed: How long completed jobs are kept, in seconds. With 0, they are deleted after one to
                 three seconds. The longest allowed duration is 36,600 days.
-            dead: How long dead jobs are kept in seconds. With 0, they are deleted after one to three
+            dead: How long dead jobs are kept, in seconds. With 0, they are deleted after one to three
                 seconds. The longest allowed duration is 36,600 days.
-            cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted after one to
+            cancelled: How long cancelled jobs are kept, in seconds. With 0, they are deleted after one to
                 three seconds. The longest allowed duration is 36,600 days.
             max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above this
                 limit, the oldest completed jobs are deleted early, then cancelled ones, and dead ones last.

@@ -30,10 +30,10 @@ from .words_gen import (
     CatchUp,
     StepKind,
     StepState,
+    Priority,
     Backoff,
     EventType,
     CancelStatus,
-    Priority,
     OnExceed,
     BulkAction,
 )
@@ -236,7 +236,7 @@ class QueueInfo:
             None if there is no limit.
         rate_limit: The queue's rate limit, which is the most jobs that can start within `rate_window`. It is
             None if there is no limit.
-        rate_window: The length of the rate limit's sliding window in seconds.
+        rate_window: The length of the rate limit's sliding window, in seconds.
         created_at: When the queue was first used. It is not set if the queue does not exist yet.
         pending: The number of jobs that are waiting for a worker.
         active: The number of jobs that are running.
@@ -259,7 +259,7 @@ class QueueInfo:
         why: Why the job at the front of the queue is not starting. It is not set if nothing is blocking the
             queue.
         max_group_depth: The maximum number of unfinished jobs in each group. It is 0 if there is no limit.
-        ageing: How long a job must wait to gain one priority level in seconds. It is 0 if ageing is off.
+        ageing: How long a job must wait to gain one priority level, in seconds. It is 0 if ageing is off.
         retention: The queue's own retention settings. It is not set if the server's defaults apply.
         text_index: True if the words in the queue's payloads are indexed for search.
         unfinished_bytes: The disk space that unfinished jobs' large payloads, checkpoints and results use on
@@ -349,9 +349,9 @@ class Retention:
     """How long finished jobs are kept. The server's default applies to each duration that is not set.
 
     Attributes:
-        completed: How long completed jobs are kept in seconds.
-        dead: How long dead jobs are kept in seconds.
-        cancelled: How long cancelled jobs are kept in seconds.
+        completed: How long completed jobs are kept, in seconds.
+        dead: How long dead jobs are kept, in seconds.
+        cancelled: How long cancelled jobs are kept, in seconds.
         max_bytes: The most disk space that finished jobs may use, in bytes. It is None if there is no limit.
     """
 
@@ -406,8 +406,8 @@ class WaitingStep:
             other step are counted in entries whose `step` is empty.
         waiting_for: What the step is waiting for.
         jobs: The number of jobs that are waiting at the step.
-        longest_wait: The longest time that one of these jobs has waited since its step started in seconds.
-        median_wait: The median time that these jobs have waited so far in seconds.
+        longest_wait: The longest time that one of these jobs has waited since its step started, in seconds.
+        median_wait: The median time that these jobs have waited so far, in seconds.
     """
 
     queue: str
@@ -606,7 +606,7 @@ class ClusterStatus:
             describe shard 0, and the top-level counters are totals for all shards.
         leader_since: When this node first saw the current leader take over. It is not set if there is no
             leader.
-        commit_p99: The 99th percentile of the time to commit and apply a log entry on this node in seconds.
+        commit_p99: The 99th percentile of the time to commit and apply a log entry on this node, in seconds.
             It covers the last 30 to 60 seconds, is accurate to about 10%, and is 0 if there were no writes.
         backup_at: When the most recent backup of any node was completed. It is not set if no backup is
             known.
@@ -753,15 +753,15 @@ class NodeInfo:
             seconds.
         round_trip: The network round-trip time to the node in seconds, taken as the shortest of the last 8
             measurements. It is 0 if unknown, and for the node that answered this request.
-        sync_p99: The 99th percentile of the time that the node needed to sync its log to disk in seconds. It
-            covers the last 30 to 60 seconds, and is 0 if unknown or if there were no writes.
+        sync_p99: The 99th percentile of the time that the node needed to sync its log to disk, in seconds.
+            It covers the last 30 to 60 seconds, and is 0 if unknown or if there were no writes.
         disk_free_bytes: The free space on the disk that holds the node's data directory, in bytes. It is
             None if unknown.
         disk_bytes: The total size of the disk that holds the node's data directory, in bytes. It is 0 if
             unknown.
         snapshot_at: When the node last wrote a snapshot. It is not set if the node has written none since it
             started.
-        clock_offset: How far the node's clock is ahead of the clock of the node that answered this request
+        clock_offset: How far the node's clock is ahead of the clock of the node that answered this request,
             in seconds. The measurement includes network delay.
         heard_at: When the node last reported its status. It is not set for the node that answered this
             request, or if there has been no report yet.
@@ -772,8 +772,8 @@ class NodeInfo:
             certificate in the chain expires first, or if all certificate authorities in `--tls-client-ca` do.
             The field is not set if the node does not use TLS.
         drained: True if an operator has drained the node, so that it leads only if no other node can.
-        sync_p50: The median time that the node needed to sync its log to disk in seconds. It covers the last
-            30 to 60 seconds, and is 0 if there were fewer than 10 syncs.
+        sync_p50: The median time that the node needed to sync its log to disk, in seconds. It covers the
+            last 30 to 60 seconds, and is 0 if there were fewer than 10 syncs.
         copied_bytes: How many bytes of the leader's data the node has received, while it is copying that
             data.
         copy_total_bytes: The estimated size of the copy that the node is receiving, in bytes. It is 0 if the
@@ -982,7 +982,7 @@ class LeaderChange:
     Attributes:
         leader_id: The name of the new leader.
         at: When the node became the leader.
-        gap: How long the cluster had no leader before the change in seconds.
+        gap: How long the cluster had no leader before the change, in seconds.
     """
 
     leader_id: str
@@ -1739,7 +1739,7 @@ class AuditMetadata:
     """Further details of a request in the audit log.
 
     Attributes:
-        duration: How long the request took in seconds.
+        duration: How long the request took, in seconds.
         query: The query string of the request's URL.
     """
 
@@ -3230,7 +3230,7 @@ class BulkTask:
         principal: The name of the user or API key that started the task, if known. The jobs' events show the
             same name.
         note: The explanation that was given when the task was started.
-        spread: The period over which the task spreads its work in seconds. It is 0 if the task runs as fast
+        spread: The period over which the task spreads its work, in seconds. It is 0 if the task runs as fast
             as possible.
         force: True if a `cancel` or `delete` action leaves the work of workflows in place.
     """
@@ -3416,7 +3416,7 @@ class LimitInfo:
         patterns: Queue name patterns. The limit applies to every job in a matching queue.
         breaker: True if the limit has a circuit breaker.
         breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker.
-        breaker_give_up: How long a key can stay tripped before its failures use attempts again in seconds.
+        breaker_give_up: How long a key can stay tripped before its failures use attempts again, in seconds.
         tripped_keys: The number of keys that have tripped the circuit breaker, and are not paused.
     """
 
@@ -3668,8 +3668,8 @@ class Stats:
     Attributes:
         points: The intervals in which there was activity, oldest first. Intervals are one minute long, or
             ten minutes long if they are more than a day old.
-        bounds: The upper bounds of the buckets in the `wait` and `run` histograms in seconds. Each histogram
-            has one extra bucket for larger values.
+        bounds: The upper bounds of the buckets in the `wait` and `run` histograms, in seconds. Each
+            histogram has one extra bucket for larger values.
         oldest_pending: The age of the queue's oldest pending job in seconds, or 0 if no job is pending.
         run_times: The run times, if you asked for them. They are not set while the search index is
             unavailable.
@@ -3773,8 +3773,8 @@ class RunTimes:
 
     Attributes:
         jobs: The number of jobs that were measured, up to 1,000.
-        median: The median in seconds.
-        p95: The 95th percentile in seconds.
+        median: The median, in seconds.
+        p95: The 95th percentile, in seconds.
     """
 
     jobs: int
@@ -4471,7 +4471,7 @@ class FoundJobs:
         total: The number of matching jobs. It is exact if you filter only by queue and state. For other
             searches, the server counts for a few milliseconds and sets `total_at_least` if it did not finish.
         cursor: Pass this value as `cursor` to get the next page. It is empty on the last page.
-        duration: How long the search took in seconds.
+        duration: How long the search took, in seconds.
         total_at_least: True if the server stopped counting early, so that more than `total` jobs may match.
         partial: True if the search stopped before the page was full, which happens only with
             `allow_partial`. Pass `cursor` to continue, even if this page has no jobs.
@@ -4510,7 +4510,7 @@ class BulkResult:
 
     Attributes:
         affected: The number of jobs that were changed.
-        duration: How long the action took in seconds.
+        duration: How long the action took, in seconds.
         task_id: The ID of the background task, if the action runs in the background.
         estimated_total: The number of selected jobs, if the action runs in the background.
         skipped: The number of jobs that were skipped, keyed by reason, such as `not_found` or `wrong_state`.

@@ -58,6 +58,10 @@ StepKind = Literal["run", "wait", "call", "question", "sleep", "start", "group",
 """What a step does."""
 StepState = Literal["open", "completed", "failed", "cancelled"]
 """The state of a step."""
+Priority = Literal["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9", 3, 4, 5, 6, 7, 8, 9]
+"""The job's priority within its queue. From highest to lowest, the priorities are `critical`, `high`, `normal`, and
+the digits `3` to `9`. `low` means `5`. The default is `normal`.
+"""
 Backoff = Literal["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter", "auto"]
 """How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
 together from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter`
@@ -72,10 +76,6 @@ CancelStatus = Literal["cancelled", "cancelling"]
 """`cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
 `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job
 with steps stays unfinished until it has rolled back.
-"""
-Priority = Literal["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9", 3, 4, 5, 6, 7, 8, 9]
-"""The new priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the digits `3` to
-`9`. `low` means `5`.
 """
 OnExceed = Literal["hold", "reject", "alert_only"]
 """What happens when the budget is exceeded: `hold` (the default) holds jobs, `reject` rejects requests, and

@@ -19,13 +19,15 @@ from .._core.payload import MISSING, Codec
 from .._gen.flow_types import Flow
 from .cron import Cron
 from .flow import Collect, merged
-from .job_options import DEFAULT_BACKOFF, OPTION_FIELDS, JobOptions
+from .job_options_gen import OPTION_FIELDS, OPTIONS_TAKING_NONE, JobOptions
 from .outcome import Outcome
 from .pattern import Pattern
 from .trace import active_traceparent, active_tracestate
 
 OnError = Callable[[Exception], Outcome | None]
 """Turns a handler's exception into an outcome, or returns None to fail the attempt as usual."""
+DEFAULT_BACKOFF = "auto"
+"""It means `equal_jitter` unless the worker's definition has another. The server's own default has no jitter."""
 _LATER_FIELDS = pb.JobOptions.DESCRIPTOR.fields_by_name
 WORKER_OPTIONS = ("max_attempts", "backoff", "backoff_base", "backoff_max", "time_limit")
 """The options with which a worker fills in what a job's producer has left unset."""
@@ -229,26 +231,22 @@ def later_options(job: JobDefinition[Any, Any] | str, payload: Any) -> pb.JobOpt
 def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: JobOptions) -> pb.EnqueueRequest:
     """The request for a job. Raises `ValueError` or `TypeError`, with the option's name, for what no server accepts."""
     options: Mapping[str, Any] = given if isinstance(job, str) else {**job.options, **given}
-    unknown = options.keys() - OPTION_FIELDS.keys()
-    if unknown:
-        raise TypeError(f"unknown job option {', '.join(sorted(unknown))}; the options are: {', '.join(OPTION_FIELDS)}")
+    if not options.keys() <= OPTION_FIELDS.keys():
+        unknown = ", ".join(sorted(options.keys() - OPTION_FIELDS.keys()))
+        raise TypeError(f"unknown job option {unknown}; the options are: {', '.join(OPTION_FIELDS)}")
     if "delay" in options and "scheduled_at" in options:
         raise ValueError("a job cannot have both delay and scheduled_at; remove one of them")
-    request = pb.EnqueueRequest(
-        queue=queue_of(job), payload_json=payload_text(job, payload), retry_backoff=DEFAULT_BACKOFF
-    )
+    fields: Any = {"queue": queue_of(job), "payload_json": payload_text(job, payload), "retry_backoff": DEFAULT_BACKOFF}
     if "flow" in options or (not isinstance(job, str) and job.collect):
         options = {**options, "flow": flow_of(job, payload, given.get("flow"))}
-    if options:
-        fields: dict[str, Any] = {}
-        for name, value in options.items():
-            field, convert = OPTION_FIELDS[name]
-            if value is not None or name == "checkpoint":
-                fields[field] = convert(name, value)
-        # The server would apply its default maximum of 10 minutes even to a longer first delay.
-        if "retry_base_delay" in fields and millis("backoff_base", options["backoff_base"]) > 600_000:
-            fields.setdefault("retry_max_delay", "0s")
-        request.MergeFrom(pb.EnqueueRequest(**fields))
+    for name, value in options.items():
+        if value is not None or name in OPTIONS_TAKING_NONE:
+            field, encode = OPTION_FIELDS[name]
+            fields[field] = encode(value)
+    # The server would apply its default maximum of 10 minutes even to a longer first delay.
+    if "retry_base_delay" in fields and millis("backoff_base", options["backoff_base"]) > 600_000:
+        fields.setdefault("retry_max_delay", "0s")
+    request = pb.EnqueueRequest(**fields)
     if not request.traceparent and (active := active_traceparent()):
         # In a list, the server would take a retry with another state for a different job with the same request ID.
         state = "" if request.codeq_trace_state or request.request_id else active_tracestate()

@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from .._core.payload import parsed
-from .fetched_job import FetchedJob
+from .fetched_job_gen import FetchedJob
 
 _OF_FETCHED_JOB = [name for name, member in vars(FetchedJob).items() if isinstance(member, property)]
 

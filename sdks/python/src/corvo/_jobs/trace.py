@@ -4,7 +4,7 @@ import sys
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
-from .fetched_job import FetchedJob
+from .fetched_job_gen import FetchedJob
 
 _TRACESTATE_CHARS_MAX = 1024
 

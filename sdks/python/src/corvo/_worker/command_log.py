@@ -10,7 +10,7 @@ from typing import Any
 from .._client.client import Client
 from .._core.errors import CorvoError
 from .._jobs.failures import frames_to_show
-from .._jobs.fetched_job import FetchedJob
+from .._jobs.fetched_job_gen import FetchedJob
 from .._jobs.outcome import Outcome
 from .worker_options import WorkerEvent, log, log_event
 

@@ -18,7 +18,7 @@ from .._core.errors import (
 )
 from .._core.payload import MISSING, json_text
 from .._core.threads import run
-from .._jobs.fetched_job import FetchedJob
+from .._jobs.fetched_job_gen import FetchedJob
 from .._jobs.flow import LimitReport, units
 from .._jobs.job import NewJob
 from .._jobs.lease import LeaseState

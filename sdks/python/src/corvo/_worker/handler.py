@@ -12,7 +12,7 @@ from .._core.payload import Codec
 from .._jobs.cron import Cron
 from .._jobs.flow import Collect
 from .._jobs.job import JobDefinition, OnError, result_codec, soft_limit, without_outcomes
-from .._jobs.job_options import JobOptions
+from .._jobs.job_options_gen import JobOptions
 from .._jobs.outcome import Outcome
 from .._jobs.pattern import Pattern
 from .delivery import Job, SyncJob

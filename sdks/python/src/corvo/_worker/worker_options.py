@@ -11,7 +11,7 @@ from itertools import count
 from typing import Any, Literal
 
 from .._core.conversions import Duration, one_of, seconds, short, whole
-from .._jobs.fetched_job import FetchedJob
+from .._jobs.fetched_job_gen import FetchedJob
 
 log = logging.getLogger("corvo")
 IN_POOL = "it runs in the process pool"

@@ -18,7 +18,7 @@ from .._core.payload import MISSING, Codec, parsed, reject_sets
 from .._core.threads import is_collected, run as run_blocking
 from .._jobs.failures import error_of_group, failed_steps_of
 from .._jobs.job import JobDefinition, enqueue_request
-from .._jobs.job_options import JobOptions
+from .._jobs.job_options_gen import JobOptions
 from .._jobs.outcome import Outcome
 from . import problems
 from .callers import Caller

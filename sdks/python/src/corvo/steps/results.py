@@ -10,7 +10,7 @@ from typing import Any, Literal, Unpack, get_args, get_origin, get_type_hints
 
 from .._core.payload import MISSING, Codec
 from .._jobs.job import JobDefinition, without_outcomes
-from .._jobs.job_options import JobOptions
+from .._jobs.job_options_gen import JobOptions
 
 
 class Undo[In]:

@@ -6,7 +6,7 @@ from .._core.conversions import Duration
 from .._core.payload import MISSING
 from .._core.threads import run
 from .._jobs.job import JobDefinition
-from .._jobs.job_options import JobOptions
+from .._jobs.job_options_gen import JobOptions
 from .calls import Function
 from .calls import Steps
 from .calls import SyncChild
