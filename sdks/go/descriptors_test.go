@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	optionsv1 "corvo.dev/corvo/gen/go/corvo/options/v1"
-	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/transport"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -118,7 +117,7 @@ func isSetForAllCalls(field protoreflect.FieldDescriptor) bool {
 
 // guardsAnEdit reports whether a field keeps two people from editing a setting at once, in the dashboard or the command line.
 func guardsAnEdit(field protoreflect.FieldDescriptor) bool {
-	return field.Name() == "expected_version"
+	return field.Name() == "expected_version" || field.Name() == "pause_id"
 }
 
 // isHidden reports whether a field is for the server's own use.
@@ -139,6 +138,9 @@ func fieldsThatAreSet(t *testing.T) map[string]bool {
 	}
 	for _, file := range files {
 		for _, declaration := range file.Decls {
+			if function, ok := declaration.(*ast.FuncDecl); ok && function.Name.Name == "decodeRecordedOptions" {
+				continue // It reads a request, and assigns to fields that have similar names.
+			}
 			var messages, assigned []string
 			ast.Inspect(declaration, func(node ast.Node) bool {
 				if name := messageName(node); name != "" {
