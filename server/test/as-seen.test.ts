@@ -170,3 +170,21 @@ test("of several people who move a job at once, only one does", async () => {
   const moves = await Promise.allSettled(["left", "right", "up"].map(move));
   expect(moves.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected", "rejected"]);
 });
+
+test.each([
+  ["pending", "default"],
+  ["dead", "acme"],
+])("a deletion by a preview skips a %s job that a colleague has moved away (%s)", async (state, namespace) => {
+  const own = rest.with({ "x-corvo-namespace": namespace });
+  const queue = `doomed-${state}`;
+  const [rescued] = [await own.add(queue), await own.add(queue)];
+  for (const _ of state === "dead" ? [1, 2] : [])
+    await own.post(`fail/${(await own.take(queue)).job_id}`, { error: "down", final: true });
+  const { token } = (await own.post("jobs/bulk/preview", { action: "delete", filter: { queue, state: [state] } })).json;
+  await own.post(`jobs/${rescued}/move`, { queue: "rescued" });
+  for (const validate_only of [true, false]) {
+    const { json } = await own.post("jobs/bulk", { action: "delete", token, validate_only });
+    expect(json).toMatchObject({ affected: 1, skipped: { wrong_state: 1 } });
+  }
+  expect(await own.job(rescued)).toMatchObject({ state, queue: "rescued" });
+});

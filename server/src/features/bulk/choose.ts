@@ -7,6 +7,7 @@ import type { SearchFilter } from "@corvo/gen/corvo/v1/search_pb.js";
 import { bulkActions, quoted } from "@corvo/protocol";
 import { type Call, type RpcError, rejected } from "@corvo/transport";
 import { jqCondition } from "@corvo/view";
+import { ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import { readsOf } from "../../rpc/context.js";
 import {
@@ -22,6 +23,7 @@ import { type Chosen, chosenByIds } from "./by-ids.js";
 import { describeFilter } from "./describe.js";
 import { expectedStates, skipsChangedJobs } from "./expected-states.js";
 import type { Previews } from "./previews.js";
+import { statesWithinQueues } from "./queues.js";
 import type { BulkRunner } from "./runner.js";
 
 /** The maximum number of jobs in one bulk action. */
@@ -67,13 +69,14 @@ export async function choose(deps: BulkContext, call: Call, request: BulkRequest
       throw rejected("INVALID_VALUE", message, { field: "token" });
     }
     const { seqs, created: times, states, lastFence, index, filter, skipsChanged } = selection;
+    const chosen = { seqs, times, unknown: 0, filter, queues: selection.groups.map(([queue]) => queue) };
+    if (!request.unchanged && !skipsChanged) return chosen;
+    // The engine cannot tell that a job has moved since the preview.
+    const queues = new Set(chosen.queues.map((queue) => ownName(principalOf(call), queue)));
     return {
-      seqs,
-      times,
-      unknown: 0,
-      filter,
-      queues: selection.groups.map(([queue]) => queue),
-      ...((request.unchanged || skipsChanged) && { states, since: { fence: lastFence, index } }),
+      ...chosen,
+      states: await statesWithinQueues(readsOf(deps, call), deps.replica.archive, { seqs, times, states }, queues),
+      since: { fence: lastFence, index },
     };
   }
   if (request.filter === undefined) return { seqs: [], times: [], unknown: 0 };
