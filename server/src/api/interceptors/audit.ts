@@ -86,7 +86,7 @@ export const audit =
           decision: isRepeat ? [repeatMark, decision].filter(Boolean).join(": ") : decision,
           jobs: isRepeat && commands === 0 ? undefined : changedJobs.get(call),
           queues: queuesOfCall.get(call),
-          task: isRepeat ? undefined : startedTasks.get(call),
+          task: startedTasks.get(call),
         };
         const settings = changedSettings.get(call)?.filter(({ changes }) => changes.length > 0) ?? [];
         const records = settings.length === 0 ? [details] : settings.map((one) => ({ ...details, ...one }));

@@ -147,7 +147,7 @@ async function bulk(
     throw rejected("INVALID_VALUE", 'The field `force` can only be used with "cancel" or "delete". Remove it.', {
       field: "force",
     });
-  const first = earlierResponse(deps, call, request);
+  const first = earlierResponse(deps, results, call, request);
   if (first !== undefined) return first;
   const chosen = await choose(deps, call, request);
   deps.guard.checkUnchanged(call);
@@ -169,9 +169,7 @@ async function bulk(
   if (!isTask && request.requestId === "") return runNow(deps, call, request, chosen);
   const started = await (isTask ? startTask : rememberSelection)(deps, call, request, chosen);
   if (started.immediate !== undefined) return runRemembered(deps, call, request, started);
-  const unknown = chosen.unknown > 0 ? `${chosen.unknown} not found, ` : "";
-  decisions.set(call, `${decisions.get(call)}: ${unknown}task ${started.id} started`);
-  startedTasks.set(call, { id: started.id, onRecorded: (entry) => results.started(entry) });
+  describeTask(results, call, started.id, chosen.unknown);
   // The background task contains only jobs that exist, so unknown job IDs are reported in this response instead.
   const skipped: Record<string, bigint> = chosen.unknown > 0 ? { not_found: BigInt(chosen.unknown) } : {};
   return { ...queued(call, started, chosen.seqs.length), skipped, damagedJobIds: chosen.damagedJobIds };
@@ -187,6 +185,13 @@ async function describe(deps: BulkContext, call: Call, request: pb.BulkRequest, 
   const target = request.action === "move" ? request.moveToQueue : "";
   const filtered = chosen.filter === undefined ? "" : (request.filter?.queue ?? "");
   queuesOfCall.set(call, [filtered, target, ...queues].filter(Boolean));
+}
+
+/** Adds a task to the description of its action. The audit log gets the task's result when it ends. */
+function describeTask(results: TaskResults, call: Call, id: string, unknownIds = 0): void {
+  const unknown = unknownIds > 0 ? `${unknownIds} not found, ` : "";
+  decisions.set(call, `${decisions.get(call)}: ${unknown}task ${id} started`);
+  startedTasks.set(call, { id, onRecorded: (entry) => results.started(entry) });
 }
 
 /**
@@ -405,6 +410,7 @@ function hashOf(request: pb.BulkRequest): Uint8Array {
  */
 function earlierResponse(
   deps: BulkContext,
+  results: TaskResults,
   call: Call,
   request: pb.BulkRequest,
 ): BulkResponse | Promise<BulkResponse> | undefined {
@@ -416,7 +422,9 @@ function earlierResponse(
   if (started.immediate !== undefined) return runRemembered(deps, call, request, started);
   const task = reads.bulkTask(started.id);
   if (task === undefined) return undefined;
-  decisions.set(call, `${describeAction(request, task.total, [], "the earlier selection")}: task ${task.id}`);
+  decisions.set(call, describeAction(request, task.total, [], "the earlier selection"));
+  queuesOfCall.set(call, [request.filter?.queue ?? "", request.moveToQueue].filter(Boolean));
+  describeTask(results, call, task.id);
   return queued(call, started, task.total);
 }
 

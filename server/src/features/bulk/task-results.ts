@@ -42,13 +42,14 @@ export class TaskResults {
       ({ id, state }) => state !== BulkState.running && this.written.get(id) !== "result",
     );
     if (ended.length === 0) return;
-    const newest = new Map<string, AuditEntry>();
+    // A repeated request adds another start, also after the result. Each task gets its result, or else its oldest start.
+    const logged = new Map<string, AuditEntry>();
     for (const row of this.first.engine.auditRecords(ofTasks).rows) {
       const entry = fromBinary(AuditEntrySchema, row.entry);
-      newest.getOrInsert(entry.subject, entry);
+      if (!logged.get(entry.subject)?.endsTask) logged.set(entry.subject, entry);
     }
     const writes = ended.map((task) => {
-      const start = newest.get(task.id) ?? this.written.get(task.id);
+      const start = logged.get(task.id) ?? this.written.get(task.id);
       if (typeof start !== "object") return undefined;
       this.written.set(task.id, "result");
       return start.endsTask ? undefined : this.add(start, task);
