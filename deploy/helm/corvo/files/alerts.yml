@@ -223,16 +223,6 @@ groups:
           description: "Its jobs keep failing, and are waiting for the outage to end. Run corvo limit keys to see the keys and their errors."
           runbook_url: docs/operations/troubleshooting-jobs.md#a-circuit-breaker-has-tripped
 
-      # A short outage ends by itself and loses no jobs, so it need not wake anybody.
-      - alert: CorvoBreakerTripped
-        expr: max by (namespace, job, subject) (corvo_condition{job=~"corvo.*", kind="breaker_tripped"})
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "The circuit breaker of limit {{ $labels.subject }} has tripped."
-          description: "Its jobs keep failing, and are waiting for the outage to end. Run corvo limit keys to see the keys and their errors."
-          runbook_url: docs/operations/troubleshooting-jobs.md#a-circuit-breaker-has-tripped
-
       # A job that crashes its worker does so on each of its three attempts.
       - alert: CorvoWorkersCrashing
         expr: sum by (namespace, job, queue) (increase(corvo_queue_lease_expiries_total{job=~"corvo.*"}[15m])) > 2.5
