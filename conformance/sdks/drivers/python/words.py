@@ -11,7 +11,16 @@ import corvo
 from corvo.admin import JobFilter
 
 EDGE_VALUES = {"nan": math.nan, "infinity": math.inf, "opaque": {1}, "odd keys": {1: 1}, "function": print}
-DURATIONS = ("backoff_base", "backoff_max", "time_limit", "max_delay", "period", "ageing", "rate_window")
+DURATIONS = (
+    "backoff_base",
+    "backoff_max",
+    "time_limit",
+    "max_delay",
+    "period",
+    "ageing",
+    "rate_window",
+    "breaker_give_up",
+)
 
 
 def snake(name: str) -> str:
