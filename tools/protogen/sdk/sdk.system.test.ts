@@ -32,6 +32,8 @@ const newOptions = `
   string region = 900 [(corvo.options.v1.field) = {max_length: 20 for_handlers: true}];
   // How long the worker warms up, in milliseconds.
   int64 warm_up_ms = 901 [(corvo.options.v1.field) = {unit: "ms" max: 60000}];
+  // The color of the job.
+  string color = 903 [(corvo.options.v1.field) = {words: ["red", "blue"]}];
   // The machine that the job needs.
   Machine machine = 902 [(corvo.options.v1.field) = {for_handlers: true}];
 `;
@@ -92,6 +94,7 @@ test("a new field of EnqueueRequest becomes a documented option in every SDK, wh
     "sdks/typescript/src/jobs/fetched-job.gen.ts": ["readonly region: string | undefined;"],
     "sdks/go/job_options.gen.go": [
       "// WithRegion sets the region in which the job must run.\nfunc WithRegion(region string) EnqueueOption {",
+      "func WithColor(color string) EnqueueOption {",
       "func WithWarmUp(d time.Duration) EnqueueOption {",
       'between("machine.cores", value.Cores, 0, 64)',
     ],
