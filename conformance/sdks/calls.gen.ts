@@ -66,7 +66,7 @@ export const generatedCalls = {
   "demand": { method: scheduling.SchedulingService.method.getDemand, ...{"args":["queues"],"fields":{"queues":"queues","max":"max"}} },
   "previewRetry": { method: step.StepService.method.previewRetry, ...{"args":["jobId"],"fields":{"jobId":"job_id","asNew":"as_new","fromStep":"from_step"}} },
   "deleteSignals": { method: step.StepService.method.deleteSignals, ...{"args":["jobId","name"],"fields":{"jobId":"job_id","name":"name"},"result":"deleted"} },
-  "setRetention": { method: storage.StorageService.method.setRetention, ...{"args":["queue"],"fields":{"queue":"name","completedMs":"completed_ms","deadMs":"dead_ms","cancelledMs":"cancelled_ms","maxBytes":"max_bytes"}} },
+  "setRetention": { method: storage.StorageService.method.setRetention, ...{"args":["queue"],"fields":{"queue":"name","completedMs":"completed_ms","deadMs":"dead_ms","cancelledMs":"cancelled_ms","maxBytes":"max_bytes","replace":"replace"}} },
   "removeRetention": { method: storage.StorageService.method.removeRetention, ...{"args":["queue"],"fields":{"queue":"name"}} },
   "setTextIndex": { method: storage.StorageService.method.setTextIndex, ...{"args":["queue","enabled"],"fields":{"queue":"name","enabled":"enabled"}} },
   "agents.iterations": { method: agent.AgentService.method.listIterations, ...{"args":["jobId"],"fields":{"jobId":"job_id"},"result":"iterations"} },

@@ -14,6 +14,7 @@ export const helpTopics: Readonly<Record<string, string>> = {
   7    The command succeeded for some jobs and failed for others.
   8    A limit or budget was exceeded.
   9    A job that you waited for can no longer reach the requested state.
+  10   corvo apply --dry-run has found a difference.
   130  The command was interrupted, for example with Ctrl-C.
 
 Set CORVO_EXIT_CODES=legacy to make every failure exit with code 1.

@@ -13,7 +13,7 @@ const adminKey = "the-admin-password";
 const nowhere = "http://127.0.0.1:1";
 /** These examples work on files, databases or programs, and have tests of their own. */
 const offline =
-  /^corvo (run|mcp|verify|backup list|completion|context|login|logout|import|outbox|restore|undelete|cluster recover)\b/;
+  /^corvo (apply|run|mcp|verify|backup list|completion|context|login|logout|import|outbox|restore|undelete|cluster recover)\b/;
 /** These examples need other nodes or a worker, or take long. They only have to get as far as their first request. */
 const unreachable = /^corvo (cluster (add|remove|transfer|drain|undrain)|debug profile|seed|enqueue .*wait)/;
 

@@ -1,3 +1,6 @@
+import { mkdtempDisposable, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { defineJob, Worker } from "@corvo/sdk";
 import { afterEach, expect, test, vi } from "vitest";
 import { startServer } from "./server.js";
@@ -93,4 +96,16 @@ test("the server ignores the CORVO_ variables of the test's environment, and a f
 test("if the executable is missing, the error says how to install it", async () => {
   vi.stubEnv("CORVO_BIN", "/nowhere/corvo");
   await expect(startServer()).rejects.toThrow(/\/nowhere\/corvo.*Install the package @corvo\/cli/);
+});
+
+test("a file of settings applies, whatever namespace the developer's shell has chosen", async () => {
+  await using server = await startServer();
+  await using folder = await mkdtempDisposable(join(tmpdir(), "corvo-settings-"));
+  const file = join(folder.path, "corvo.yaml");
+  vi.stubEnv("CORVO_NAMESPACE", "production");
+  await writeFile(file, "limits: [{name: crm, queues: [crm.sync], concurrency: 3}]");
+  await server.apply(file);
+  expect(await server.client.limits.get("crm")).toMatchObject({ concurrency: 3 });
+  await writeFile(file, "limit: []");
+  await expect(server.apply(file)).rejects.toThrow('did you mean "limits"');
 });

@@ -1,7 +1,8 @@
 // Starts `corvo dev --virtual-clock` as a child process for a test, and moves its clock over HTTP.
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { delimiter, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
+import { promisify } from "node:util";
 import { type CorvoClient, CorvoError, connect } from "@corvo/sdk";
 
 export interface TestServerOptions {
@@ -36,6 +37,8 @@ export interface TestServer extends AsyncDisposable {
    * `CorvoError` that has the reason `WRONG_STATE` and lists their jobs.
    */
   advance(ms: number, options?: AdvanceOptions): Promise<void>;
+  /** Applies a file of settings, such as your `corvo.yaml`, as `corvo apply` does. It rejects if the file has a mistake. */
+  apply(file: string): Promise<void>;
   /** Stops the server and deletes its data. It is safe to call this more than once. */
   stop(): Promise<void>;
 }
@@ -78,10 +81,15 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
         throw error;
       }
     },
+    async apply(file) {
+      await promisify(execFile)(program(), ["apply", file, "--server", url, "--yes"], { env: serverEnvironment() });
+    },
     stop,
     [Symbol.asyncDispose]: stop,
   };
 }
+
+const program = (): string => process.env.CORVO_BIN || "corvo";
 
 async function startProcess(
   flags: Record<string, string>,
@@ -89,10 +97,9 @@ async function startProcess(
 ): Promise<{ url: string; stop(): Promise<void> }> {
   if (process.platform === "win32")
     throw new Error("Corvo's server does not run on Windows itself. Run these tests inside WSL 2.");
-  const program = process.env.CORVO_BIN || "corvo";
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
   if (forceReplay) args.push("--force-replay");
-  const child = spawn(program, ["dev", "--virtual-clock", "-o", "json", ...args], {
+  const child = spawn(program(), ["dev", "--virtual-clock", "-o", "json", ...args], {
     env: serverEnvironment(),
     stdio: ["ignore", "pipe", "pipe"],
   });

@@ -667,6 +667,9 @@ type SetRetentionOptions struct {
 	// oldest completed jobs are deleted early, then cancelled ones, and dead ones last. Unfinished jobs are never
 	// deleted. Send 0 to remove the limit. The largest allowed value is 9,007,199,254,740,991.
 	MaxBytes *int64
+
+	// Replace returns the settings that you omit to the server's defaults, instead of keeping them.
+	Replace bool
 }
 
 // SetRetention sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings
@@ -687,6 +690,7 @@ func (c *Client) SetRetention(ctx context.Context, queue string, o SetRetentionO
 		return convert.DurationIn[int64](check, "cancelled", item, time.Millisecond)
 	})
 	request.MaxBytes = o.MaxBytes
+	request.Replace = o.Replace
 	_, err := checkedCall(ctx, c, check, c.rpc.storage.SetRetention, request, options...)
 	return err
 }

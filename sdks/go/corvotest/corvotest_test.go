@@ -315,3 +315,16 @@ func TestStartReportsWhyTheServerDidNotStart(t *testing.T) {
 		t.Error(message)
 	}
 }
+
+func TestApply(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "corvo.yaml")
+	if err := os.WriteFile(file, []byte("limits: [{name: crm, queues: [crm.sync], concurrency: 3}]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	server := corvotest.Start(t)
+	server.Apply(file)
+	limit, err := server.Client().Limits.Get(t.Context(), "crm")
+	if err != nil || limit.Concurrency != 3 {
+		t.Fatalf("the limit is %+v: %v", limit, err)
+	}
+}

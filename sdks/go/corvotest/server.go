@@ -113,6 +113,17 @@ func program() string {
 	return "corvo"
 }
 
+// Apply applies a file of settings, such as your corvo.yaml, as `corvo apply` does. A mistake in the file ends the test.
+func (s *Server) Apply(file string) {
+	s.t.Helper()
+	command := exec.Command(program(), "apply", file, "--server", s.URL, "--yes")
+	// The developer's own key and namespace are not meant for this server.
+	command.Env = append(os.Environ(), "CORVO_API_KEY=", "CORVO_CONTEXT=", "CORVO_NAMESPACE=")
+	if output, err := command.CombinedOutput(); err != nil {
+		s.t.Fatalf("corvotest: %v: %s", err, output)
+	}
+}
+
 // Client returns a client of the server. It is closed when the test ends.
 func (s *Server) Client(options ...corvo.ClientOption) *corvo.Client {
 	s.t.Helper()

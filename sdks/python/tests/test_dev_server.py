@@ -71,3 +71,14 @@ def test_a_server_that_does_not_start_says_why(monkeypatch: pytest.MonkeyPatch, 
     monkeypatch.setenv("CORVO_BIN", str(program))
     with pytest.raises(RuntimeError, match="corvo needs Node 24"):
         DevServer()
+
+
+def test_a_file_of_settings_applies_to_the_test_s_namespace(corvo_server: DevServer, tmp_path: Path) -> None:
+    file = tmp_path / "corvo.yaml"
+    file.write_text("limits: [{name: crm, queues: [crm.sync], concurrency: 3}]")
+    corvo_server.apply(file)
+    with corvo_server.connect_sync() as client:
+        assert client.limits.get("crm").concurrency == 3
+    file.write_text("limit: []")
+    with pytest.raises(RuntimeError, match='did you mean "limits"'):
+        corvo_server.apply(file)

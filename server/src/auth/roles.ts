@@ -28,7 +28,8 @@ export class CustomRole {
   allows(access: HttpAccess): boolean {
     let allowed = this.known.get(access);
     if (allowed !== undefined) return allowed;
-    allowed = this.permissions.some((grant) => grants(grant, access.resource, access.action));
+    const { resource, action, broaderAction = action } = access;
+    allowed = this.permissions.some((one) => grants(one, resource, action) || grants(one, resource, broaderAction));
     this.known.set(access, allowed);
     return allowed;
   }

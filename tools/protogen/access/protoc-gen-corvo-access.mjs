@@ -58,7 +58,10 @@ function table(rules, extensions) {
     return [
       `\`${rule.method.parent.name}/${rule.method.name}\``,
       rest.join("<br>") || "–",
-      `\`${rule.resource}:${rule.action}\``,
+      [rule.action, rule.broaderAction ?? []]
+        .flat()
+        .map((action) => `\`${rule.resource}:${action}\``)
+        .join(" or "),
       scopes[rule.scope],
       ...may,
       rule.audited ? "yes" : "–",

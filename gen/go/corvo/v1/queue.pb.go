@@ -3310,7 +3310,7 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\x12WAIT_KIND_QUESTION\x10\x03\x12\x13\n" +
 	"\x0fWAIT_KIND_CHILD\x10\x04\x12\x12\n" +
 	"\x0eWAIT_KIND_RACE\x10\x05\x12\x15\n" +
-	"\x11WAIT_KIND_ATTEMPT\x10\x062\x96\x16\n" +
+	"\x11WAIT_KIND_ATTEMPT\x10\x062\xa1\x16\n" +
 	"\fQueueService\x12\x82\x01\n" +
 	"\n" +
 	"ListQueues\x12\x1b.corvo.v1.ListQueuesRequest\x1a\x1c.corvo.v1.ListQueuesResponse\"9\xa2\xb5\x18\x14\n" +
@@ -3337,9 +3337,9 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\rSetDepthLimit\x12\x1e.corvo.v1.SetDepthLimitRequest\x1a\x1f.corvo.v1.SetDepthLimitResponse\"X\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x17\n" +
 	"\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\b'\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/queues/{name}/depth\x12\xa7\x01\n" +
 	"\vSetThrottle\x12\x1c.corvo.v1.SetThrottleRequest\x1a\x1d.corvo.v1.SetThrottleResponse\"[\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x17\n" +
-	"\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\b\x17\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/queues/{name}/throttle\x12\xaa\x01\n" +
-	"\x0eRemoveThrottle\x12\x1f.corvo.v1.RemoveThrottleRequest\x1a .corvo.v1.RemoveThrottleResponse\"U\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
-	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\b\x18\x82\xd3\xe4\x93\x02 *\x1e/api/v1/queues/{name}/throttle\x12\xa3\x01\n" +
+	"\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\b\x17\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/queues/{name}/throttle\x12\xb5\x01\n" +
+	"\x0eRemoveThrottle\x12\x1f.corvo.v1.RemoveThrottleRequest\x1a .corvo.v1.RemoveThrottleResponse\"`\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x1f\n" +
+	"\x06queues\x12\tconfigure\x18\x06 \x02J\x06delete\xaa\xb5\x18\x02\b\x18\x82\xd3\xe4\x93\x02 *\x1e/api/v1/queues/{name}/throttle\x12\xa3\x01\n" +
 	"\vCountQueues\x12\x1c.corvo.v1.CountQueuesRequest\x1a\x1d.corvo.v1.CountQueuesResponse\"W\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
 	"\x06queues\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02%\x12#/api/v1/queues/-/patterns/{pattern}\x90\x02\x01\x12\xb0\x01\n" +
 	"\vPauseQueues\x12\x1c.corvo.v1.PauseQueuesRequest\x1a\x1d.corvo.v1.PauseQueuesResponse\"d\x92\xb5\x18\x0f2\vQUEUE_ERROR@\x01\xa2\xb5\x18\x13\n" +

@@ -40,6 +40,8 @@ type SetRetentionRequest struct {
 	// are deleted early, then cancelled ones, and dead ones last. Unfinished jobs are never deleted. Send 0 to remove the
 	// limit.
 	MaxBytes *int64 `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3,oneof" json:"max_bytes,omitempty"`
+	// Returns the settings that you omit to the server's defaults, instead of keeping them.
+	Replace bool `protobuf:"varint,6,opt,name=replace,proto3" json:"replace,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -115,6 +117,13 @@ func (x *SetRetentionRequest) GetMaxBytes() int64 {
 		return *x.MaxBytes
 	}
 	return 0
+}
+
+func (x *SetRetentionRequest) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
 }
 
 func (x *SetRetentionRequest) GetRequestId() string {
@@ -403,13 +412,14 @@ var File_corvo_v1_storage_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_storage_proto_rawDesc = "" +
 	"\n" +
-	"\x16corvo/v1/storage.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\xf3\x03\n" +
+	"\x16corvo/v1/storage.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\x96\x04\n" +
 	"\x13SetRetentionRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12B\n" +
 	"\fcompleted_ms\x18\x02 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x89!\x02\x87BH\x00R\vcompletedMs\x88\x01\x01\x128\n" +
 	"\adead_ms\x18\x03 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x89!\x02\x87BH\x01R\x06deadMs\x88\x01\x01\x12B\n" +
 	"\fcancelled_ms\x18\x04 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x89!\x02\x87BH\x02R\vcancelledMs\x88\x01\x01\x128\n" +
-	"\tmax_bytes\x18\x05 \x01(\x03B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\xff\xff\xff\xff\xff\xff?CH\x03R\bmaxBytes\x88\x01\x01\x12&\n" +
+	"\tmax_bytes\x18\x05 \x01(\x03B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\xff\xff\xff\xff\xff\xff?CH\x03R\bmaxBytes\x88\x01\x01\x12!\n" +
+	"\areplace\x18\x06 \x01(\bB\a\x8a\xb5\x18\x03\xf8\x02\x02R\areplace\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
@@ -434,12 +444,12 @@ const file_corvo_v1_storage_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x16\n" +
-	"\x14SetTextIndexResponse2\xa7\x04\n" +
-	"\x0eStorageService\x12\xac\x01\n" +
-	"\fSetRetention\x12\x1d.corvo.v1.SetRetentionRequest\x1a\x1e.corvo.v1.SetRetentionResponse\"]\x92\xb5\x18\x11*\x02ok2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
-	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\bl\x82\xd3\xe4\x93\x02$:\x01*\"\x1f/api/v1/queues/{name}/retention\x12\xb2\x01\n" +
-	"\x0fRemoveRetention\x12 .corvo.v1.RemoveRetentionRequest\x1a!.corvo.v1.RemoveRetentionResponse\"Z\x92\xb5\x18\x11*\x02ok2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
-	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\bm\x82\xd3\xe4\x93\x02!*\x1f/api/v1/queues/{name}/retention\x12\xb0\x01\n" +
+	"\x14SetTextIndexResponse2\xb7\x04\n" +
+	"\x0eStorageService\x12\xb4\x01\n" +
+	"\fSetRetention\x12\x1d.corvo.v1.SetRetentionRequest\x1a\x1e.corvo.v1.SetRetentionResponse\"e\x92\xb5\x18\x11*\x02ok2\vQUEUE_ERROR\xa2\xb5\x18\x1c\n" +
+	"\x06queues\x12\x06retain\x18\x06 \x02J\x06delete\xaa\xb5\x18\x02\bl\x82\xd3\xe4\x93\x02$:\x01*\"\x1f/api/v1/queues/{name}/retention\x12\xba\x01\n" +
+	"\x0fRemoveRetention\x12 .corvo.v1.RemoveRetentionRequest\x1a!.corvo.v1.RemoveRetentionResponse\"b\x92\xb5\x18\x11*\x02ok2\vQUEUE_ERROR\xa2\xb5\x18\x1c\n" +
+	"\x06queues\x12\x06retain\x18\x06 \x02J\x06delete\xaa\xb5\x18\x02\bm\x82\xd3\xe4\x93\x02!*\x1f/api/v1/queues/{name}/retention\x12\xb0\x01\n" +
 	"\fSetTextIndex\x12\x1d.corvo.v1.SetTextIndexRequest\x1a\x1e.corvo.v1.SetTextIndexResponse\"a\x92\xb5\x18\x11*\x02ok2\vQUEUE_ERROR\xa2\xb5\x18\x17\n" +
 	"\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\bn\x82\xd3\xe4\x93\x02%:\x01*\" /api/v1/queues/{name}/text-indexB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 

@@ -536,8 +536,10 @@ type SetWebhookResponse struct {
 	// The `secret` of your request as Standard Webhooks libraries need it: `whsec_` followed by the key in base64. It is
 	// set only if your spelling differs.
 	StandardSecret string `protobuf:"bytes,4,opt,name=standard_secret,json=standardSecret,proto3" json:"standard_secret,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// True in a dry run if the webhook already has the `secret` of your request.
+	SameSecret    bool `protobuf:"varint,5,opt,name=same_secret,json=sameSecret,proto3" json:"same_secret,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetWebhookResponse) Reset() {
@@ -596,6 +598,13 @@ func (x *SetWebhookResponse) GetStandardSecret() string {
 		return x.StandardSecret
 	}
 	return ""
+}
+
+func (x *SetWebhookResponse) GetSameSecret() bool {
+	if x != nil {
+		return x.SameSecret
+	}
+	return false
 }
 
 // The parameters of `DeleteWebhook`.
@@ -1537,12 +1546,14 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion:\x06\x9a\xb5\x18\x02\b\x01B\t\n" +
 	"\a_secretB\n" +
 	"\n" +
-	"\b_enabled\"\x95\x01\n" +
+	"\b_enabled\"\xb6\x01\n" +
 	"\x12SetWebhookResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x16\n" +
 	"\x02id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x16\n" +
 	"\x06secret\x18\x03 \x01(\tR\x06secret\x12'\n" +
-	"\x0fstandard_secret\x18\x04 \x01(\tR\x0estandardSecret:\x06\x9a\xb5\x18\x02\b\x01\"\x88\x01\n" +
+	"\x0fstandard_secret\x18\x04 \x01(\tR\x0estandardSecret\x12\x1f\n" +
+	"\vsame_secret\x18\x05 \x01(\bR\n" +
+	"sameSecret:\x06\x9a\xb5\x18\x02\b\x01\"\x88\x01\n" +
 	"\x14DeleteWebhookRequest\x12\x1a\n" +
 	"\x02id\x18\x01 \x01(\tB\n" +
 	"\x8a\xb5\x18\x06@\x04X\x01`PR\x02id\x12&\n" +

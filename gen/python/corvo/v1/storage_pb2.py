@@ -21,7 +21,7 @@ from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options
 from google.api import annotations_pb2 as google_dot_api_dot_annotations__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16\x63orvo/v1/storage.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\xf3\x03\n\x13SetRetentionRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12\x42\n\x0c\x63ompleted_ms\x18\x02 \x01(\x03\x42\x1a\x8a\xb5\x18\x16\x32\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x89!\x02\x87\x42H\x00R\x0b\x63ompletedMs\x88\x01\x01\x12\x38\n\x07\x64\x65\x61\x64_ms\x18\x03 \x01(\x03\x42\x1a\x8a\xb5\x18\x16\x32\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x89!\x02\x87\x42H\x01R\x06\x64\x65\x61\x64Ms\x88\x01\x01\x12\x42\n\x0c\x63\x61ncelled_ms\x18\x04 \x01(\x03\x42\x1a\x8a\xb5\x18\x16\x32\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x89!\x02\x87\x42H\x02R\x0b\x63\x61ncelledMs\x88\x01\x01\x12\x38\n\tmax_bytes\x18\x05 \x01(\x03\x42\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\xff\xff\xff\xff\xff\xff?CH\x03R\x08maxBytes\x88\x01\x01\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\x12\x35\n\x10\x65xpected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0f\x65xpectedVersionB\x0f\n\r_completed_msB\n\n\x08_dead_msB\x0f\n\r_cancelled_msB\x0c\n\n_max_bytes\"\x16\n\x14SetRetentionResponse\"\xbe\x01\n\x16RemoveRetentionRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\x12\x35\n\x10\x65xpected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0f\x65xpectedVersion\"\x19\n\x17RemoveRetentionResponse\"\x9e\x01\n\x13SetTextIndexRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12\x18\n\x07\x65nabled\x18\x02 \x01(\x08R\x07\x65nabled\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\x16\n\x14SetTextIndexResponse2\xa7\x04\n\x0eStorageService\x12\xac\x01\n\x0cSetRetention\x12\x1d.corvo.v1.SetRetentionRequest\x1a\x1e.corvo.v1.SetRetentionResponse\"]\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x14\n\x06queues\x12\x06\x64\x65lete\x18\x06 \x02\xaa\xb5\x18\x02\x08l\x82\xd3\xe4\x93\x02$\"\x1f/api/v1/queues/{name}/retention:\x01*\x12\xb2\x01\n\x0fRemoveRetention\x12 .corvo.v1.RemoveRetentionRequest\x1a!.corvo.v1.RemoveRetentionResponse\"Z\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x14\n\x06queues\x12\x06\x64\x65lete\x18\x06 \x02\xaa\xb5\x18\x02\x08m\x82\xd3\xe4\x93\x02!*\x1f/api/v1/queues/{name}/retention\x12\xb0\x01\n\x0cSetTextIndex\x12\x1d.corvo.v1.SetTextIndexRequest\x1a\x1e.corvo.v1.SetTextIndexResponse\"a\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x17\n\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\x08n\x82\xd3\xe4\x93\x02%\" /api/v1/queues/{name}/text-index:\x01*B)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16\x63orvo/v1/storage.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\x96\x04\n\x13SetRetentionRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12\x42\n\x0c\x63ompleted_ms\x18\x02 \x01(\x03\x42\x1a\x8a\xb5\x18\x16\x32\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x89!\x02\x87\x42H\x00R\x0b\x63ompletedMs\x88\x01\x01\x12\x38\n\x07\x64\x65\x61\x64_ms\x18\x03 \x01(\x03\x42\x1a\x8a\xb5\x18\x16\x32\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x89!\x02\x87\x42H\x01R\x06\x64\x65\x61\x64Ms\x88\x01\x01\x12\x42\n\x0c\x63\x61ncelled_ms\x18\x04 \x01(\x03\x42\x1a\x8a\xb5\x18\x16\x32\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x89!\x02\x87\x42H\x02R\x0b\x63\x61ncelledMs\x88\x01\x01\x12\x38\n\tmax_bytes\x18\x05 \x01(\x03\x42\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\xff\xff\xff\xff\xff\xff?CH\x03R\x08maxBytes\x88\x01\x01\x12!\n\x07replace\x18\x06 \x01(\x08\x42\x07\x8a\xb5\x18\x03\xf8\x02\x02R\x07replace\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\x12\x35\n\x10\x65xpected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0f\x65xpectedVersionB\x0f\n\r_completed_msB\n\n\x08_dead_msB\x0f\n\r_cancelled_msB\x0c\n\n_max_bytes\"\x16\n\x14SetRetentionResponse\"\xbe\x01\n\x16RemoveRetentionRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\x12\x35\n\x10\x65xpected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0f\x65xpectedVersion\"\x19\n\x17RemoveRetentionResponse\"\x9e\x01\n\x13SetTextIndexRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12\x18\n\x07\x65nabled\x18\x02 \x01(\x08R\x07\x65nabled\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\x16\n\x14SetTextIndexResponse2\xb7\x04\n\x0eStorageService\x12\xb4\x01\n\x0cSetRetention\x12\x1d.corvo.v1.SetRetentionRequest\x1a\x1e.corvo.v1.SetRetentionResponse\"e\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x1c\n\x06queues\x12\x06retain\x18\x06 \x02J\x06\x64\x65lete\xaa\xb5\x18\x02\x08l\x82\xd3\xe4\x93\x02$\"\x1f/api/v1/queues/{name}/retention:\x01*\x12\xba\x01\n\x0fRemoveRetention\x12 .corvo.v1.RemoveRetentionRequest\x1a!.corvo.v1.RemoveRetentionResponse\"b\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x1c\n\x06queues\x12\x06retain\x18\x06 \x02J\x06\x64\x65lete\xaa\xb5\x18\x02\x08m\x82\xd3\xe4\x93\x02!*\x1f/api/v1/queues/{name}/retention\x12\xb0\x01\n\x0cSetTextIndex\x12\x1d.corvo.v1.SetTextIndexRequest\x1a\x1e.corvo.v1.SetTextIndexResponse\"a\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x17\n\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\x08n\x82\xd3\xe4\x93\x02%\" /api/v1/queues/{name}/text-index:\x01*B)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -39,6 +39,8 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_SETRETENTIONREQUEST'].fields_by_name['cancelled_ms']._serialized_options = b'\212\265\030\0262\002msq\000\000\000\000\000\000\000\000y\000\000\000\211!\002\207B'
   _globals['_SETRETENTIONREQUEST'].fields_by_name['max_bytes']._options = None
   _globals['_SETRETENTIONREQUEST'].fields_by_name['max_bytes']._serialized_options = b'\212\265\030\022q\000\000\000\000\000\000\000\000y\377\377\377\377\377\377?C'
+  _globals['_SETRETENTIONREQUEST'].fields_by_name['replace']._options = None
+  _globals['_SETRETENTIONREQUEST'].fields_by_name['replace']._serialized_options = b'\212\265\030\003\370\002\002'
   _globals['_SETRETENTIONREQUEST'].fields_by_name['request_id']._options = None
   _globals['_SETRETENTIONREQUEST'].fields_by_name['request_id']._serialized_options = b'\212\265\030\003`\200\001'
   _globals['_SETRETENTIONREQUEST'].fields_by_name['expected_version']._options = None
@@ -54,23 +56,23 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_SETTEXTINDEXREQUEST'].fields_by_name['request_id']._options = None
   _globals['_SETTEXTINDEXREQUEST'].fields_by_name['request_id']._serialized_options = b'\212\265\030\003`\200\001'
   _globals['_STORAGESERVICE'].methods_by_name['SetRetention']._options = None
-  _globals['_STORAGESERVICE'].methods_by_name['SetRetention']._serialized_options = b'\222\265\030\021*\002ok2\013QUEUE_ERROR\242\265\030\024\n\006queues\022\006delete\030\006 \002\252\265\030\002\010l\202\323\344\223\002$\"\037/api/v1/queues/{name}/retention:\001*'
+  _globals['_STORAGESERVICE'].methods_by_name['SetRetention']._serialized_options = b'\222\265\030\021*\002ok2\013QUEUE_ERROR\242\265\030\034\n\006queues\022\006retain\030\006 \002J\006delete\252\265\030\002\010l\202\323\344\223\002$\"\037/api/v1/queues/{name}/retention:\001*'
   _globals['_STORAGESERVICE'].methods_by_name['RemoveRetention']._options = None
-  _globals['_STORAGESERVICE'].methods_by_name['RemoveRetention']._serialized_options = b'\222\265\030\021*\002ok2\013QUEUE_ERROR\242\265\030\024\n\006queues\022\006delete\030\006 \002\252\265\030\002\010m\202\323\344\223\002!*\037/api/v1/queues/{name}/retention'
+  _globals['_STORAGESERVICE'].methods_by_name['RemoveRetention']._serialized_options = b'\222\265\030\021*\002ok2\013QUEUE_ERROR\242\265\030\034\n\006queues\022\006retain\030\006 \002J\006delete\252\265\030\002\010m\202\323\344\223\002!*\037/api/v1/queues/{name}/retention'
   _globals['_STORAGESERVICE'].methods_by_name['SetTextIndex']._options = None
   _globals['_STORAGESERVICE'].methods_by_name['SetTextIndex']._serialized_options = b'\222\265\030\021*\002ok2\013QUEUE_ERROR\242\265\030\027\n\006queues\022\tconfigure\030\006 \002\252\265\030\002\010n\202\323\344\223\002%\" /api/v1/queues/{name}/text-index:\001*'
   _globals['_SETRETENTIONREQUEST']._serialized_start=99
-  _globals['_SETRETENTIONREQUEST']._serialized_end=598
-  _globals['_SETRETENTIONRESPONSE']._serialized_start=600
-  _globals['_SETRETENTIONRESPONSE']._serialized_end=622
-  _globals['_REMOVERETENTIONREQUEST']._serialized_start=625
-  _globals['_REMOVERETENTIONREQUEST']._serialized_end=815
-  _globals['_REMOVERETENTIONRESPONSE']._serialized_start=817
-  _globals['_REMOVERETENTIONRESPONSE']._serialized_end=842
-  _globals['_SETTEXTINDEXREQUEST']._serialized_start=845
-  _globals['_SETTEXTINDEXREQUEST']._serialized_end=1003
-  _globals['_SETTEXTINDEXRESPONSE']._serialized_start=1005
-  _globals['_SETTEXTINDEXRESPONSE']._serialized_end=1027
-  _globals['_STORAGESERVICE']._serialized_start=1030
-  _globals['_STORAGESERVICE']._serialized_end=1581
+  _globals['_SETRETENTIONREQUEST']._serialized_end=633
+  _globals['_SETRETENTIONRESPONSE']._serialized_start=635
+  _globals['_SETRETENTIONRESPONSE']._serialized_end=657
+  _globals['_REMOVERETENTIONREQUEST']._serialized_start=660
+  _globals['_REMOVERETENTIONREQUEST']._serialized_end=850
+  _globals['_REMOVERETENTIONRESPONSE']._serialized_start=852
+  _globals['_REMOVERETENTIONRESPONSE']._serialized_end=877
+  _globals['_SETTEXTINDEXREQUEST']._serialized_start=880
+  _globals['_SETTEXTINDEXREQUEST']._serialized_end=1038
+  _globals['_SETTEXTINDEXRESPONSE']._serialized_start=1040
+  _globals['_SETTEXTINDEXRESPONSE']._serialized_end=1062
+  _globals['_STORAGESERVICE']._serialized_start=1065
+  _globals['_STORAGESERVICE']._serialized_end=1632
 # @@protoc_insertion_point(module_scope)

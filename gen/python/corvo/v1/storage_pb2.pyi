@@ -7,12 +7,13 @@ from typing import ClassVar as _ClassVar, Optional as _Optional
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class SetRetentionRequest(_message.Message):
-    __slots__ = ("name", "completed_ms", "dead_ms", "cancelled_ms", "max_bytes", "request_id", "validate_only", "expected_version")
+    __slots__ = ("name", "completed_ms", "dead_ms", "cancelled_ms", "max_bytes", "replace", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     COMPLETED_MS_FIELD_NUMBER: _ClassVar[int]
     DEAD_MS_FIELD_NUMBER: _ClassVar[int]
     CANCELLED_MS_FIELD_NUMBER: _ClassVar[int]
     MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
+    REPLACE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -21,10 +22,11 @@ class SetRetentionRequest(_message.Message):
     dead_ms: int
     cancelled_ms: int
     max_bytes: int
+    replace: bool
     request_id: str
     validate_only: bool
     expected_version: str
-    def __init__(self, name: _Optional[str] = ..., completed_ms: _Optional[int] = ..., dead_ms: _Optional[int] = ..., cancelled_ms: _Optional[int] = ..., max_bytes: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., completed_ms: _Optional[int] = ..., dead_ms: _Optional[int] = ..., cancelled_ms: _Optional[int] = ..., max_bytes: _Optional[int] = ..., replace: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetRetentionResponse(_message.Message):
     __slots__ = ()

@@ -102,16 +102,18 @@ class SetWebhookRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., url: _Optional[str] = ..., events: _Optional[_Iterable[str]] = ..., secret: _Optional[str] = ..., enabled: _Optional[bool] = ..., retry_limit: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., generate_secret: _Optional[bool] = ..., remove_secret: _Optional[bool] = ..., all_queues: _Optional[bool] = ..., all_namespaces: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetWebhookResponse(_message.Message):
-    __slots__ = ("status", "id", "secret", "standard_secret")
+    __slots__ = ("status", "id", "secret", "standard_secret", "same_secret")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     SECRET_FIELD_NUMBER: _ClassVar[int]
     STANDARD_SECRET_FIELD_NUMBER: _ClassVar[int]
+    SAME_SECRET_FIELD_NUMBER: _ClassVar[int]
     status: str
     id: str
     secret: str
     standard_secret: str
-    def __init__(self, status: _Optional[str] = ..., id: _Optional[str] = ..., secret: _Optional[str] = ..., standard_secret: _Optional[str] = ...) -> None: ...
+    same_secret: bool
+    def __init__(self, status: _Optional[str] = ..., id: _Optional[str] = ..., secret: _Optional[str] = ..., standard_secret: _Optional[str] = ..., same_secret: _Optional[bool] = ...) -> None: ...
 
 class DeleteWebhookRequest(_message.Message):
     __slots__ = ("id", "request_id", "validate_only")

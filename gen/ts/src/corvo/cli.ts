@@ -807,6 +807,7 @@ export const methods = {
     {"name":"dead_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long dead jobs are kept.","With 0, they are deleted after one to three seconds."]},
     {"name":"cancelled_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long cancelled jobs are kept.","With 0, they are deleted after one to three seconds."]},
     {"name":"max_bytes","kind":"integer","optional":true,"min":0,"max":9007199254740991,"help":["The most disk space that the queue's finished jobs may use, in bytes.","Above this limit, the oldest completed jobs are deleted early, then cancelled ones, and dead ones last.","Unfinished jobs are never deleted.","Pass 0 to remove the limit."]},
+    {"name":"replace","kind":"bool","help":["Returns the settings that you omit to the server's defaults, instead of keeping them."]},
     {"name":"expected_version","kind":"text","help":["Saves the change only if the queue still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   removeRetention: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}/retention","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[

@@ -1277,6 +1277,7 @@ export interface SetWebhookResponse {
   id: string;
   secret?: string;
   standard_secret?: string;
+  same_secret?: boolean;
 }
 
 export interface DeleteWebhookResponse {

@@ -8,6 +8,7 @@
 import { type AnyCommand, type CommandGroup, type CommandSpec, copy, isGroup, leaves } from "../core/command.js";
 import { ack, commit, fail, release } from "./ack.js";
 import { held, iterations, replay } from "./agents.js";
+import { apply, exportConfig } from "./apply.js";
 import { approvalPolicyGroup } from "./approval-policies.js";
 import { auditLog } from "./audit.js";
 import { backup, restore } from "./backup.js";
@@ -161,7 +162,7 @@ const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
   Integrations: [eventGroup, webhookGroup, outboxGroup],
   Access: [authGroup, keyGroup, roleGroup, namespaceGroup, auditLog],
   Server: [dev, server, status, doctor, clusterGroup, backupGroup, debugGroup, bench, seedGroup],
-  Settings: [contextGroup, completionCommand(() => commands), version],
+  Settings: [apply, exportConfig, contextGroup, completionCommand(() => commands), version],
 };
 
 /** Returns the commands of the layout, and those of `declarations` that it does not list. */

@@ -1,27 +1,17 @@
 // `corvo retention` and `corvo queue set-text-index` show and control what a queue keeps on disk.
 
 import type { Queue, Retention } from "@corvo/gen/corvo/rest-types.js";
-import { parsePeriodMs, parseSize, periodText, retentionLosses, sizeText } from "@corvo/sdk/where";
+import { parsePeriodMs, parseSize, periodText, sizeText } from "@corvo/sdk/where";
 import { type CommandGroup, type CommandSpec, type Flags, flagValue, requestIdFlag } from "../core/command.js";
-import { exitCodes, Failure, ServerError, usageFailure } from "../core/failure.js";
+import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { guardQueueName, listQueues, rejectWildcard } from "../input/queues.js";
+import { defaultRetention, ifAllowed, lossesOf } from "../input/retention.js";
 import { parseChoice } from "../input/values.js";
 import { printOne } from "../output/listing.js";
 import { byteText } from "../text/format.js";
 
 const states = ["completed", "dead", "cancelled"] as const;
-
-/** Returns undefined if the API key may not read what `read` asks for. */
-function ifAllowed<T>(read: Promise<T>): Promise<T | undefined> {
-  return read.catch((error) =>
-    error instanceof ServerError && error.status === 403 ? undefined : Promise.reject(error),
-  );
-}
-
-async function defaultRetention(session: Session): Promise<Retention> {
-  return (await ifAllowed(session.client.call("getClusterStatus")))?.body.default_retention ?? {};
-}
 
 /** Summarizes a queue's own settings, as in `completed 1h, at most 10GB`. It is empty if the queue has none. */
 export function retentionText(retention: Retention = {}): string {
@@ -45,12 +35,8 @@ async function confirmChange(session: Session, name: string, after: (own: Retent
   const queue: Partial<Queue> | undefined = queues === undefined ? {} : queues.find((one) => one.name === name);
   if (queue === undefined) return true;
   const before = queue.retention ?? {};
-  const losses = retentionLosses(inCamelCase(before), inCamelCase(after(before)), inCamelCase(defaults));
+  const losses = lossesOf(before, after(before), defaults);
   return losses === "" || (await session.confirm(`Delete ${losses} in queue ${name}?`));
-}
-
-function inCamelCase({ completed_ms, dead_ms, cancelled_ms, max_bytes }: Retention) {
-  return { completedMs: completed_ms, deadMs: dead_ms, cancelledMs: cancelled_ms, maxBytes: max_bytes };
 }
 
 function readRetention(flags: Flags): Retention {

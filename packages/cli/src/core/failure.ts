@@ -23,6 +23,8 @@ export const exitCodes = {
   limit: 8,
   /** The awaited state was not reached. */
   notMet: 9,
+  /** A dry run of `corvo apply` has found a difference. */
+  differs: 10,
   interrupted: 130,
 } as const;
 

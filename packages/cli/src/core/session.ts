@@ -61,6 +61,7 @@ export class Session {
   /** Colors for standard error. */
   readonly errorColors: Colors;
   private hasWarnedOfStale = false;
+  private readonly warnings = new Set<string>();
   private opened: Client | undefined;
 
   constructor(
@@ -103,7 +104,7 @@ export class Session {
       },
       validateOnly: this.dryRun,
       timeoutMs,
-      onWarning: (warning) => this.note(`warning: ${warning}`),
+      onWarning: (warning) => this.warnOnce(warning),
       onStale: (server) => this.warnStale(server),
       log:
         this.flags.verbose || this.flags.logLevel === "debug"
@@ -111,6 +112,11 @@ export class Session {
           : undefined,
     });
     return this.opened;
+  }
+
+  private warnOnce(warning: string): void {
+    if (!this.warnings.has(warning)) this.note(`warning: ${warning}`);
+    this.warnings.add(warning);
   }
 
   /** Warns that a response may be stale. It warns only once, and even with -q. */

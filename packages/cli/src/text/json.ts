@@ -93,13 +93,13 @@ function partsOf(text: string): string[] {
 export function encodeObject(fields: Readonly<Record<string, unknown>>): string {
   const parts: string[] = [];
   for (const [name, value] of Object.entries(fields))
-    if (value !== undefined) parts.push(`${JSON.stringify(name)}:${encoded(value)}`);
+    if (value !== undefined) parts.push(`${JSON.stringify(name)}:${encodeValue(value)}`);
   return `{${parts.join(",")}}`;
 }
 
-function encoded(value: unknown): string {
+export function encodeValue(value: unknown): string {
   if (value instanceof RawJson) return value.text;
-  if (Array.isArray(value)) return `[${value.map(encoded).join(",")}]`;
+  if (Array.isArray(value)) return `[${value.map(encodeValue).join(",")}]`;
   if (typeof value === "object" && value !== null) return encodeObject(value as Record<string, unknown>);
   return JSON.stringify(value);
 }

@@ -29,11 +29,11 @@ import { writtenOffSegments } from "./damaged-jobs.js";
 const { method } = StorageService;
 
 export const retentionCommands = [
-  command(method.setRetention, (s, { name, completedMs, deadMs, cancelledMs, maxBytes }) => {
+  command(method.setRetention, (s, { name, completedMs, deadMs, cancelledMs, maxBytes, replace }) => {
     const durations = [completedMs, deadMs, cancelledMs];
     const queue = getOrCreateQueue(s, name);
     if (isRefusal(queue)) return queue;
-    const before = queue.retention;
+    const before = replace && s.level >= 2 ? noRetentionSettings : queue.retention;
     const keepMs = durations.map((ms, i) => Number(ms ?? before.keepMs[i]));
     setRetention(s, queue, { keepMs, maxBytes: Number(maxBytes ?? before.maxBytes) });
     return {};

@@ -46,6 +46,8 @@ export interface Access {
   method: DescMethod;
   resource: string;
   action: string;
+  /** A broader action that also allows the method. */
+  broaderAction?: string;
   caller: number;
   scope: number;
   /** The request field that determines the call's cost for rate limits. Without one, a call costs 1. */
@@ -70,7 +72,7 @@ export function accessOf(method: DescMethod, extensions: AccessExtensions): Acce
       `has no access rule; write: option (corvo.options.v1.access) = {resource: "…", action: "read", caller: CALLER_READER, scope: SCOPE_JOB}; (see proto/corvo/options/v1/options.proto)`,
     );
   }
-  const { resource, action, caller, scope, cost, unlimited, app } = access;
+  const { resource, action, broaderAction, caller, scope, cost, unlimited, app } = access;
   if (resource === "") fail("access has no resource");
   if (!actions.has(action)) fail(`access.action "${action}" must be one of ${[...actions].join(", ")}`);
   if (caller === 0) fail("access.caller is required");
@@ -97,6 +99,7 @@ export function accessOf(method: DescMethod, extensions: AccessExtensions): Acce
     method,
     resource,
     action,
+    broaderAction: broaderAction || undefined,
     caller,
     scope,
     cost: costField,
@@ -197,6 +200,7 @@ const actions = new Set([
   "commit",
   "enqueue",
   "configure",
+  "retain",
   "declare",
   "subscribe",
 ]);
@@ -206,6 +210,7 @@ const scalarString = 9;
 interface RawAccess {
   resource: string;
   action: string;
+  broaderAction: string;
   caller: number;
   scope: number;
   cost: string;

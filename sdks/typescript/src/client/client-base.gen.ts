@@ -744,13 +744,14 @@ export class ClientBase extends WorkCalls {
    * @param queue The name of the queue.
    */
   async setRetention(queue: string, options: SetRetentionOptions = {}): Promise<void> {
-    checkOptions("setRetention", options, { ...changeOptionNames, completedMs: true, deadMs: true, cancelledMs: true, maxBytes: true });
+    checkOptions("setRetention", options, { ...changeOptionNames, completedMs: true, deadMs: true, cancelledMs: true, maxBytes: true, replace: true });
     const request = {
       name: convert.checkedQueue(convert.checkedType("queue", queue, "string")),
       completedMs: options.completedMs === undefined ? undefined : BigInt(convert.checkedInteger("completedMs", options.completedMs, 0, 3162240000000)),
       deadMs: options.deadMs === undefined ? undefined : BigInt(convert.checkedInteger("deadMs", options.deadMs, 0, 3162240000000)),
       cancelledMs: options.cancelledMs === undefined ? undefined : BigInt(convert.checkedInteger("cancelledMs", options.cancelledMs, 0, 3162240000000)),
       maxBytes: options.maxBytes === undefined ? undefined : BigInt(convert.checkedInteger("maxBytes", options.maxBytes, 0, 9007199254740991)),
+      replace: options.replace === undefined ? undefined : convert.checkedType("replace", options.replace, "boolean"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(storagePb.StorageService).setRetention({ ...request, requestId }, call));
   }

@@ -3237,6 +3237,8 @@ export interface SetRetentionOptions extends ChangeOptions {
    * to remove the limit. The largest allowed value is 9,007,199,254,740,991.
    */
   maxBytes?: number;
+  /** Returns the settings that you omit to the server's defaults, instead of keeping them. */
+  replace?: boolean;
 }
 
 /** The options of `client.agents.addPolicy`. */

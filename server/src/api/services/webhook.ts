@@ -44,8 +44,11 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
     async setWebhook(request, context) {
       assertMayChange(deps, callOf(context), request.id);
       assertIdIsNotElsewhere(deps, request.id);
-      if (!request.generateSecret)
-        return { ...(await setWebhook(request, context)), standardSecret: differingSpelling(request) };
+      if (!request.generateSecret) {
+        const response = await setWebhook(request, context);
+        if (request.validateOnly) return { ...response, sameSecret: hasSecret(deps, callOf(context), request) };
+        return { ...response, standardSecret: differingSpelling(request) };
+      }
       const withSecretOf = async (atMs: number) => {
         const secret = generateSecret(deps, callOf(context), request, atMs);
         const response = await setWebhook({ ...request, secret, generateSecret: false }, context);
@@ -116,9 +119,15 @@ async function redeliverCopies(deps: ServiceDeps, call: Call, request: Redeliver
   });
 }
 
+/** Only a caller who could replace the secret learns this, because the dry run has succeeded. */
+function hasSecret(deps: ServiceDeps, call: Call, { id, secret }: SetWebhookRequest): boolean {
+  const hooks = readsOf(deps, call).webhooks();
+  return Boolean(secret) && hooks.some((hook) => hook.id === id && hook.secret === secret);
+}
+
 /** Returns the standard spelling of a request's secret, or an empty string if the caller does not need it. */
-function differingSpelling({ secret, validateOnly }: SetWebhookRequest): string {
-  if (!secret || validateOnly) return "";
+function differingSpelling({ secret }: SetWebhookRequest): string {
+  if (!secret) return "";
   const standard = standardSpelling(secret);
   return standard === secret ? "" : standard;
 }

@@ -1081,7 +1081,9 @@ type Access struct {
 	// requires more than the role `worker`.
 	Daily bool `protobuf:"varint,7,opt,name=daily,proto3" json:"daily,omitempty"`
 	// True: the role `app` may call the method. That role may also call every method that the role `worker` may.
-	App           bool `protobuf:"varint,8,opt,name=app,proto3" json:"app,omitempty"`
+	App bool `protobuf:"varint,8,opt,name=app,proto3" json:"app,omitempty"`
+	// Another action that also allows the method, because it can do at least as much harm.
+	BroaderAction string `protobuf:"bytes,9,opt,name=broader_action,json=broaderAction,proto3" json:"broader_action,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1170,6 +1172,13 @@ func (x *Access) GetApp() bool {
 		return x.App
 	}
 	return false
+}
+
+func (x *Access) GetBroaderAction() string {
+	if x != nil {
+		return x.BroaderAction
+	}
+	return ""
 }
 
 // Makes a method a command: the server validates the request, writes it to the log, and lets the engine execute it.
@@ -2031,7 +2040,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
 	"known_only\x18\f \x01(\bR\tknownOnly\x12'\n" +
 	"\x0fignores_unknown\x18\r \x01(\bR\x0eignoresUnknown\x12#\n" +
-	"\rwarned_fields\x18\x0e \x03(\tR\fwarnedFields\"\xf7\x01\n" +
+	"\rwarned_fields\x18\x0e \x03(\tR\fwarnedFields\"\x9e\x02\n" +
 	"\x06Access\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x16\n" +
 	"\x06action\x18\x02 \x01(\tR\x06action\x120\n" +
@@ -2040,7 +2049,8 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x04cost\x18\x05 \x01(\tR\x04cost\x12\x1c\n" +
 	"\tunlimited\x18\x06 \x01(\bR\tunlimited\x12\x14\n" +
 	"\x05daily\x18\a \x01(\bR\x05daily\x12\x10\n" +
-	"\x03app\x18\b \x01(\bR\x03app\"\x9b\x01\n" +
+	"\x03app\x18\b \x01(\bR\x03app\x12%\n" +
+	"\x0ebroader_action\x18\t \x01(\tR\rbroaderAction\"\x9b\x01\n" +
 	"\aCommand\x12\x12\n" +
 	"\x04verb\x18\x01 \x01(\rR\x04verb\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +

@@ -274,7 +274,7 @@ class MethodRules(_message.Message):
     def __init__(self, success_status: _Optional[int] = ..., flag_field: _Optional[str] = ..., flagged_status: _Optional[int] = ..., empty_unless: _Optional[str] = ..., status_word: _Optional[str] = ..., error_code: _Optional[str] = ..., raw_body: _Optional[str] = ..., body_optional: _Optional[bool] = ..., error_code_always: _Optional[bool] = ..., refused_with_400: _Optional[bool] = ..., plain_errors: _Optional[str] = ..., known_only: _Optional[bool] = ..., ignores_unknown: _Optional[bool] = ..., warned_fields: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Access(_message.Message):
-    __slots__ = ("resource", "action", "caller", "scope", "cost", "unlimited", "daily", "app")
+    __slots__ = ("resource", "action", "caller", "scope", "cost", "unlimited", "daily", "app", "broader_action")
     RESOURCE_FIELD_NUMBER: _ClassVar[int]
     ACTION_FIELD_NUMBER: _ClassVar[int]
     CALLER_FIELD_NUMBER: _ClassVar[int]
@@ -283,6 +283,7 @@ class Access(_message.Message):
     UNLIMITED_FIELD_NUMBER: _ClassVar[int]
     DAILY_FIELD_NUMBER: _ClassVar[int]
     APP_FIELD_NUMBER: _ClassVar[int]
+    BROADER_ACTION_FIELD_NUMBER: _ClassVar[int]
     resource: str
     action: str
     caller: Caller
@@ -291,7 +292,8 @@ class Access(_message.Message):
     unlimited: bool
     daily: bool
     app: bool
-    def __init__(self, resource: _Optional[str] = ..., action: _Optional[str] = ..., caller: _Optional[_Union[Caller, str]] = ..., scope: _Optional[_Union[Scope, str]] = ..., cost: _Optional[str] = ..., unlimited: _Optional[bool] = ..., daily: _Optional[bool] = ..., app: _Optional[bool] = ...) -> None: ...
+    broader_action: str
+    def __init__(self, resource: _Optional[str] = ..., action: _Optional[str] = ..., caller: _Optional[_Union[Caller, str]] = ..., scope: _Optional[_Union[Scope, str]] = ..., cost: _Optional[str] = ..., unlimited: _Optional[bool] = ..., daily: _Optional[bool] = ..., app: _Optional[bool] = ..., broader_action: _Optional[str] = ...) -> None: ...
 
 class Command(_message.Message):
     __slots__ = ("verb", "name", "adds_jobs", "may_need_archive", "engine_level")

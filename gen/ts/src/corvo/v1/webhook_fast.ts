@@ -68,6 +68,7 @@ export const SetWebhookResponseTag = {
   id: 18,
   secret: 26,
   standardSecret: 34,
+  sameSecret: 40,
 } as const;
 
 /** What `encodeSetWebhookResponse` writes. What is absent or zero is not written. */
@@ -76,6 +77,7 @@ export interface SetWebhookResponseInit {
   id?: string | Uint8Array;
   secret?: string | Uint8Array;
   standardSecret?: string | Uint8Array;
+  sameSecret?: boolean;
 }
 
 /** Writes the fields of corvo.v1.SetWebhookResponse, without a length before them. */
@@ -84,6 +86,7 @@ export function encodeSetWebhookResponse(w: Writer, init: SetWebhookResponseInit
   if (init.id !== undefined && init.id.length > 0) putStringOrBytes(w, 18, init.id);
   if (init.secret !== undefined && init.secret.length > 0) putStringOrBytes(w, 26, init.secret);
   if (init.standardSecret !== undefined && init.standardSecret.length > 0) putStringOrBytes(w, 34, init.standardSecret);
+  if (init.sameSecret !== undefined && init.sameSecret) putBool(w, 40, init.sameSecret);
 }
 
 /** Tags of corvo.v1.DeleteWebhookRequest for the put functions. */

@@ -109,6 +109,19 @@ class DevServer:
             client.access.create_namespace(name)
         self.namespace = name
 
+    def apply(self, file: str | os.PathLike[str]) -> None:
+        """Applies a file of settings, such as your `corvo.yaml`, to this test's namespace, as `corvo apply` does.
+
+        Raises:
+            RuntimeError: The file has a mistake.
+        """
+        command = [_program(), "apply", os.fspath(file), "--server", self.url, "--yes"]
+        # The developer's own key and namespace are not meant for this server.
+        own = {"CORVO_API_KEY": "", "CORVO_CONTEXT": "", "CORVO_NAMESPACE": self.namespace or ""}
+        done = subprocess.run(command, env=os.environ | own, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise RuntimeError(done.stderr)
+
     async def advance(self, *, settle: bool = True, **duration: float) -> datetime:
         """Moves the clock forward, from deadline to deadline, so that everything happens in its order.
 

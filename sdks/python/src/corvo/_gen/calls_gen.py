@@ -2451,7 +2451,7 @@ class ClientBase(Calls):
         result: int = response.deleted
         return result
 
-    async def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
+    async def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, replace: bool | None = None, request_id: str | None = None) -> None:
         """Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you
         omit stay as they are. The change also applies to jobs that have already finished, so a shorter retention
         deletes jobs.
@@ -2468,6 +2468,7 @@ class ClientBase(Calls):
                 limit, the oldest completed jobs are deleted early, then cancelled ones, and dead ones last.
                 Unfinished jobs are never deleted. Send 0 to remove the limit. The largest allowed value is
                 9,007,199,254,740,991.
+            replace: Returns the settings that you omit to the server's defaults, instead of keeping them.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -2477,6 +2478,7 @@ class ClientBase(Calls):
             dead_ms=None if dead is None else convert.duration_in("dead", dead, 1000),
             cancelled_ms=None if cancelled is None else convert.duration_in("cancelled", cancelled, 1000),
             max_bytes=None if max_bytes is None else convert.whole("max_bytes", max_bytes, 0, 9007199254740991),
+            replace=replace,
         )
         await self._change(request, storage_pb2.SetRetentionResponse, request_id)
 
@@ -4105,7 +4107,7 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.delete_signals(job_id, name, request_id=request_id))
 
-    def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
+    def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, replace: bool | None = None, request_id: str | None = None) -> None:
         """Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you
         omit stay as they are. The change also applies to jobs that have already finished, so a shorter retention
         deletes jobs.
@@ -4122,10 +4124,11 @@ class SyncClientBase(SyncCalls):
                 limit, the oldest completed jobs are deleted early, then cancelled ones, and dead ones last.
                 Unfinished jobs are never deleted. Send 0 to remove the limit. The largest allowed value is
                 9,007,199,254,740,991.
+            replace: Returns the settings that you omit to the server's defaults, instead of keeping them.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.set_retention(queue, completed=completed, dead=dead, cancelled=cancelled, max_bytes=max_bytes, request_id=request_id))
+        return run(self._calls.set_retention(queue, completed=completed, dead=dead, cancelled=cancelled, max_bytes=max_bytes, replace=replace, request_id=request_id))
 
     def remove_retention(self, queue: str, *, request_id: str | None = None) -> None:
         """Removes a queue's own retention settings, so that the server's defaults apply to it again. Jobs that are
