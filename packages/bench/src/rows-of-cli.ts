@@ -17,7 +17,7 @@ const requestsPerSecond = 4000;
 export function cliRows(bed: TestBed, installer: Installer): RowPlan<string>[] {
   return [
     {
-      name: "command line, time of corvo queues against the start of a bare Node",
+      name: "command line, time of corvo queue list against the start of a bare Node",
       unit: "x",
       more: false,
       must: 3.25,

@@ -16,6 +16,7 @@ import {
   encodeUnassignRoleRequest,
 } from "@corvo/gen/corvo/v1/auth_fast.js";
 import { encodeQuietWorkerRequest } from "@corvo/gen/corvo/v1/cluster_fast.js";
+import { QuietWorkerResponseSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import {
   encodeCreateNamespaceRequest,
   encodeDeleteNamespaceRequest,
@@ -199,7 +200,7 @@ export function authLine(
       };
       return told(
         given(orders[verb], (w) => encodeQuietWorkerRequest(w, { id: first })),
-        status,
+        (bytes) => fromBinary(QuietWorkerResponseSchema, bytes).status,
       );
     }
     case "worker-order":
