@@ -1,4 +1,4 @@
-// What the SDKs need from `BulkGetJobs` to combine reads. conformance/sdks/cases/reads.yaml has the roles and scopes.
+// What the SDKs of 0.5.0 need from `BulkGetJobs` to combine reads.
 import { expect, it, onTestFinished, vi } from "vitest";
 import { ReadTurns } from "../src/rpc/read-turns.js";
 import { serve } from "./harness.js";

@@ -93,7 +93,16 @@ describe("probes and facts", () => {
     expect((await rest.get("info")).json).toEqual({
       server_version: expect.stringMatching(/^\d+\.\d+\.\d+$/),
       api_version: expect.stringMatching(/^\d+\.\d+\.\d+$/),
-      features: ["flow", "time_limit", "watch_leases", "steps", "output", "hand_back", "fingerprint_fields"],
+      features: [
+        "flow",
+        "time_limit",
+        "watch_leases",
+        "steps",
+        "output",
+        "hand_back",
+        "fingerprint_fields",
+        "call_frames",
+      ],
     });
   });
 

@@ -85,7 +85,7 @@ const finishedCheckMs = 250;
  * 7540 §3.2 allows. Its limits apply to all its ports together, so a process needs only one.
  */
 export class Listener {
-  private readonly context: ServerContext;
+  readonly context: ServerContext;
   private readonly http1: Http1Server;
   private readonly http2: Http2Server;
   /** Serves HTTP/1.1 connections until they send a request that needs Node's parser. */

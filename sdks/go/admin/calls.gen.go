@@ -71,6 +71,8 @@ type stubs struct {
 
 	bulk corvov1connect.BulkServiceClient
 
+	call corvov1connect.CallServiceClient
+
 	dev corvov1connect.DevServiceClient
 
 	event corvov1connect.EventServiceClient
@@ -111,6 +113,7 @@ func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOp
 	s.batch = corvov1connect.NewBatchServiceClient(client, url, options...)
 	s.budget = corvov1connect.NewBudgetServiceClient(client, url, options...)
 	s.bulk = corvov1connect.NewBulkServiceClient(client, url, options...)
+	s.call = corvov1connect.NewCallServiceClient(client, url, options...)
 	s.dev = corvov1connect.NewDevServiceClient(client, url, options...)
 	s.event = corvov1connect.NewEventServiceClient(client, url, options...)
 	s.limit = corvov1connect.NewLimitServiceClient(client, url, options...)

@@ -100,7 +100,7 @@ export async function listen(
     },
   ] = ofShards;
   const { guard, options } = rpc;
-  const published = guard.wrap(publicRoutes(wiring, observers.traces));
+  const published = guard.wrap(publicRoutes(wiring, observers.traces, () => listener));
   const services = [...new Set(published.map((route) => route.method.parent))];
   const anonymous = new OpenLimit("open unauthenticated streams", transportLimits.anonymousStreamsMax, clientNames);
   const health = createHealth(
@@ -155,7 +155,7 @@ export async function listen(
     throw cause;
   });
   node.reports.certificateExpiresMs = () => main.certificateExpiresMs ?? 0;
-  const listener = new Listener(serving);
+  const listener: Listener = new Listener(serving);
   placement?.accept(listener);
   const address = listener.attach(main);
   const streamAddresses = new Map<string, AddressInfo>();

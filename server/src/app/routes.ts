@@ -10,6 +10,7 @@ import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { BatchService } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { CallService } from "@corvo/gen/corvo/v1/call_pb.js";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { DevService } from "@corvo/gen/corvo/v1/dev_pb.js";
 import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
@@ -26,7 +27,7 @@ import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { Route } from "@corvo/transport";
+import type { Listener, Route } from "@corvo/transport";
 import { audit, auditedJobQueue } from "../api/interceptors/audit.js";
 import { fieldLimits } from "../api/interceptors/field-limits.js";
 import { logIndex } from "../api/interceptors/log-index.js";
@@ -35,6 +36,7 @@ import { readTurns } from "../api/interceptors/read-turns.js";
 import { tokenSignals } from "../api/interceptors/token-signals.js";
 import { unknownQueues } from "../api/interceptors/unknown-queues.js";
 import { liveService } from "../api/live/service.js";
+import { callFramesRoute } from "../api/native/call-frames.js";
 import type { NativeDeps } from "../api/native/deps.js";
 import { nativeHandlers } from "../api/native/methods.js";
 import { writeStepsHandler } from "../api/native/write-steps.js";
@@ -79,10 +81,14 @@ import type { ShardWiring, Wiring } from "./wiring.js";
 
 /**
  * Returns a route for every method of the public API. If the server has several shards, each route passes a call to the
- * shard that stores the caller's namespace.
+ * shard that stores the caller's namespace. `listener` returns the listener that serves the routes.
  */
-export function publicRoutes({ node, backup, ofShards }: Wiring, traces: Tracing | undefined): Route[] {
-  const [{ rpc, services, clusterServices }] = ofShards;
+export function publicRoutes(
+  { node, backup, ofShards }: Wiring,
+  traces: Tracing | undefined,
+  listener: () => Listener,
+): Route[] {
+  const [{ rpc, native, services, clusterServices }] = ofShards;
   const ofServer = {
     rpc,
     auth: authService(rpc),
@@ -95,6 +101,7 @@ export function publicRoutes({ node, backup, ofShards }: Wiring, traces: Tracing
   const workers = new TenantStreams(codeq, workerStream);
   return [
     ...dispatchByNamespace(routes, node.namespaces),
+    callFramesRoute(native, listener),
     ...producerStreamMethods.map((method) => ({ method, handler: producers, hot: true })),
     ...workerStreamMethods.map((method) => ({ method, handler: workers, hot: true })),
   ];
@@ -173,7 +180,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     return methodRoute(clock, method, implementation, changesAccess ? ofAccess : ofOthers);
   };
   return [
-    ...corvoServices.flatMap((service) => service.methods).map(route),
+    ...corvoServices.flatMap((service): DescMethod[] => (service === CallService ? [] : service.methods)).map(route),
     ...traced(taskRoutes(codeq)),
     ...serviceRoutes(clock, SubscriptionService, subscriptionService(codeq), ofCodeq),
     ...serviceRoutes(clock, OperationService, operationService(codeq), ofCodeq),

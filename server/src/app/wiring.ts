@@ -152,7 +152,7 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
   const commitTimes = new RecentTimes();
   const open = openLimits(options, clientNames);
   const readTurns = new ReadTurns(clientNames, clock);
-  const streams = { open: 0, opened: 0, framesInFlight: 0, frames: 0, idleFetches: 0, overloaded: 0 };
+  const streams = { open: 0, opened: 0, framesInFlight: 0, frames: 0, callFrames: 0, idleFetches: 0, overloaded: 0 };
 
   const ofShards = shards.map((shard): ShardWiring => {
     const { replica, archive, view } = shard;

@@ -2,11 +2,11 @@
 
 import type { BlockList } from "node:net";
 import type { Clock } from "@corvo/protocol";
-import type { RpcError } from "@corvo/transport";
+import type { Call, RpcError } from "@corvo/transport";
 import { clientAddress, clientNetwork } from "../util/addresses.js";
 import type { HttpAccess } from "./http-access.js";
 import type { Directory } from "./key-directory.js";
-import type { Principal } from "./principal.js";
+import { type Principal, principalOf } from "./principal.js";
 import { type Limits, RateLimiter } from "./token-buckets.js";
 
 export interface CallLimitOptions {
@@ -38,19 +38,45 @@ export class CallLimits {
    * turned off, because each denial writes a log line.
    */
   spend(
-    { identity, overAll, token }: Principal,
+    principal: Principal,
     { action }: HttpAccess,
     cost: number,
     header: (name: string) => string | undefined,
     peer: string,
     isDenied = false,
   ): RpcError | undefined {
-    const { limits, trustedProxies } = this.options;
     const kind = action === "read" ? "read" : "write";
+    const limit = this.limitOf(principal, kind, header, peer, isDenied);
+    return limit && this.limiter.spend(limit.client, kind, cost, limit.limits);
+  }
+
+  /**
+   * Notes that a read in a frame has been counted, but must be sent again as a request of its own. That request is then
+   * free. The token is not simply returned, because reads in frames could otherwise be repeated without any limit.
+   */
+  prepayRead(call: Call): void {
+    const limit = this.limitOf(principalOf(call)!, "read", (name) => call.header(name), call.peer);
+    if (limit) this.limiter.prepayRead(limit.client, limit.limits.readBurst);
+  }
+
+  /** Reports whether a read has already been counted in a frame. See `prepayRead`. */
+  takePrepaidRead(principal: Principal, header: (name: string) => string | undefined, peer: string): boolean {
+    const limit = this.limitOf(principal, "read", header, peer);
+    return limit !== undefined && this.limiter.takePrepaidRead(limit.client);
+  }
+
+  /** Returns the limits that apply to a call, with the name of the client that they count. */
+  private limitOf(
+    { identity, overAll, token }: Principal,
+    kind: "read" | "write",
+    header: (name: string) => string | undefined,
+    peer: string,
+    isDenied = false,
+  ): { client: string; limits: Limits } | undefined {
+    const { limits, trustedProxies } = this.options;
     if (identity.credential === "none") {
       if (!limits.enabled) return undefined;
-      const client = clientNetwork(clientAddress(header, peer, trustedProxies));
-      return this.limiter.spend(`peer ${client}`, kind, cost, limits);
+      return { client: `peer ${clientNetwork(clientAddress(header, peer, trustedProxies))}`, limits };
     }
     // Admins of the whole server are exempt from a namespace's rate limits, so that a user with the `operator` role
     // cannot lock the admins out by setting a tiny limit.
@@ -58,12 +84,10 @@ export class CallLimits {
     if (!limits.enabled && !isDenied && !setsLimit(own, kind)) return undefined;
     // All job tokens that were created with one API key share a rate limit, which is separate from the key's own limit.
     // Browsers that use the tokens therefore cannot use up the key's limit.
-    return this.limiter.spend(
-      `${token ? "tokens of" : identity.credential} ${identity.keyHash}`,
-      kind,
-      cost,
-      own === undefined ? limits : { ...limits, ...own },
-    );
+    return {
+      client: `${token ? "tokens of" : identity.credential} ${identity.keyHash}`,
+      limits: own === undefined ? limits : { ...limits, ...own },
+    };
   }
 }
 

@@ -236,6 +236,8 @@ export class Guard {
     const refusal = denied(principal, access);
     if (refusal !== undefined) return this.deny(principal, refusal, attempt);
     if (access.unlimited || access.cost !== undefined) return principal;
+    const isReadAlone = access.action === "read" && !attempt.call?.isInFrame;
+    if (isReadAlone && this.limits.takePrepaidRead(principal, header, peer)) return principal;
     return this.limits.spend(principal, access, 1, header, peer) ?? principal;
   }
 

@@ -37,6 +37,8 @@ export class Bucket {
 class Client {
   readonly read = new Bucket();
   readonly write = new Bucket();
+  /** How many reads have taken their token without getting a response, and have not been sent again yet. */
+  prepaidReads = 0;
 }
 
 /** How often the rate limiter removes clients whose token buckets have refilled completely, in milliseconds. */
@@ -68,6 +70,20 @@ export class RateLimiter {
         ? one.read.take(cost, limits.readRps, limits.readBurst, nowMs)
         : one.write.take(cost, limits.writeRps, limits.writeBurst, nowMs);
     return waitMs === 0 ? undefined : rateLimited(waitMs);
+  }
+
+  /** Keeps the token of a read for its repetition. A client can save at most `max` tokens in this way. */
+  prepayRead(client: string, max: number): void {
+    const one = this.clients.get(client);
+    if (one !== undefined && one.prepaidReads < max) one.prepaidReads++;
+  }
+
+  /** Uses up one of the client's prepaid reads, and returns false if it has none. */
+  takePrepaidRead(client: string): boolean {
+    const one = this.clients.get(client);
+    if (one === undefined || one.prepaidReads === 0) return false;
+    one.prepaidReads--;
+    return true;
   }
 
   private sweep(nowMs: number): void {

@@ -4,6 +4,7 @@ import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { CallService } from "@corvo/gen/corvo/v1/call_pb.js";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type IncomingRequest, isSingleExchange, methodPath, type RestTable, type Route } from "@corvo/transport";
@@ -106,13 +107,14 @@ export class ForwardRules {
 
 /**
  * Reports whether a request consists of one message with one response. That is true of unary methods, and of a
- * `StreamLifecycle` message that is sent as a separate POST request instead of on a stream.
+ * frame that is sent as a separate POST request instead of on a stream.
  */
 export function isOneCall(method: DescMethod, header: IncomingRequest["header"]): boolean {
-  return (
-    method.methodKind === "unary" ||
-    (method === WorkerService.method.streamLifecycle && isSingleExchange(header["content-type"]))
-  );
+  return method.methodKind === "unary" || (carriesFrames(method) && isSingleExchange(header["content-type"]));
+}
+
+export function carriesFrames(method: DescMethod): boolean {
+  return method === WorkerService.method.streamLifecycle || method === CallService.method.streamCalls;
 }
 
 const changesNothing = (method: DescMethod): boolean =>

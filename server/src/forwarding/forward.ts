@@ -3,17 +3,16 @@
 // purposes: to count the request's memory against the right client, and to decide whether to accept a large body.
 import type { DescMethod } from "@bufbuild/protobuf";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
-import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { findVerb, sleep, sleepOrAbort } from "@corvo/protocol";
 import {
   type Budget,
-  type IncomingRequest,
   type Listener,
   methodPath,
   type NodeRequest,
   type NodeResponse,
   noteCaller,
   type OnError,
+  type PlacedRequest,
   type Placement,
   peerOf,
   RpcError,
@@ -29,7 +28,7 @@ import { SharedPoll } from "../cluster/shared-poll.js";
 import { belongsToServer } from "../shards/methods.js";
 import { type CountForwarded, forwardCall, leaderUnavailable } from "./forward-call.js";
 import { clientHeader, encodeNames, knownHeader } from "./forward-headers.js";
-import { type ForwardRules, isOneCall } from "./forward-rules.js";
+import { carriesFrames, type ForwardRules, isOneCall } from "./forward-rules.js";
 import { forwardStream } from "./forward-stream.js";
 
 /**
@@ -104,7 +103,7 @@ export class Forwarding implements Placement {
     );
   }
 
-  decide(request: IncomingRequest): Promise<boolean | RpcError> {
+  decide(request: PlacedRequest): Promise<boolean | RpcError> {
     const kind = this.rules.kindOf(request);
     if (kind === "copy") return this.#decideCopy(request);
     return kind === "read" ? this.#decideRead(request) : this.#decideWrite(request);
@@ -115,7 +114,7 @@ export class Forwarding implements Placement {
    * majority has recently confirmed that. Otherwise a handler could respond from stale state, for example by claiming
    * that a new API key is unknown.
    */
-  async #decideWrite(request: IncomingRequest): Promise<boolean | RpcError> {
+  async #decideWrite(request: PlacedRequest): Promise<boolean | RpcError> {
     const { cluster } = this;
     // A node that has stopped serving rejects the request itself, because its leader may know of no conflict.
     if (cluster.isFrozen && !request.forwarded) return true;
@@ -145,7 +144,7 @@ export class Forwarding implements Placement {
    * If the node cannot catch up, the request is rejected. The caller can allow stale data instead, for example to
    * rescue the data of an isolated node.
    */
-  async #decideCopy(request: IncomingRequest): Promise<true | RpcError> {
+  async #decideCopy(request: PlacedRequest): Promise<true | RpcError> {
     const { clock } = this.cluster;
     const untilMs = clock.monotonicMs() + leaderWaitMs;
     while (clock.monotonicMs() < untilMs && !request.isGone()) {
@@ -168,7 +167,7 @@ export class Forwarding implements Placement {
    * read if it is the leader and a majority confirms that. If no leader is found in time, this node may also serve it
    * as a stale read. All other reads are forwarded.
    */
-  async #decideRead(request: IncomingRequest): Promise<boolean> {
+  async #decideRead(request: PlacedRequest): Promise<boolean> {
     const { cluster } = this;
     const untilMs = cluster.clock.monotonicMs() + readWaitMs;
     const isWanted = () => !request.isGone();
@@ -210,7 +209,7 @@ export class Forwarding implements Placement {
             reroute,
             endsAtShutdown: method === JobService.method.awaitJobs ? this.#waits : undefined,
           })
-        : forwardStream(cluster, req, res, isRpc, count, method === WorkerService.method.streamLifecycle);
+        : forwardStream(cluster, req, res, isRpc, count, method !== undefined && carriesFrames(method));
     done.catch((cause) => {
       onError(cause, "forward");
       res.destroy();

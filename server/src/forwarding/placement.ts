@@ -9,10 +9,10 @@
 
 import type { DescMethod } from "@bufbuild/protobuf";
 import {
-  type IncomingRequest,
   type Listener,
   methodPath,
   type NodeHandler,
+  type PlacedRequest,
   type Placement,
   RpcError,
 } from "@corvo/transport";
@@ -59,7 +59,7 @@ export class ShardPlacement implements Placement {
     return shard !== undefined && this.forwardings[shard].isHere(request);
   }
 
-  async decide(request: IncomingRequest): Promise<boolean | RpcError> {
+  async decide(request: PlacedRequest): Promise<boolean | RpcError> {
     const { namespaces } = this.server;
     const kind = this.rules.kindOf(request);
     if (kind === "copy") {
@@ -118,7 +118,7 @@ export class ShardPlacement implements Placement {
    * fetch the latest API keys from shard 0.
    */
   private async findCaller(
-    request: IncomingRequest,
+    request: PlacedRequest,
     method: DescMethod | undefined,
   ): Promise<Principal | RpcError | "rejected" | undefined> {
     const { guard, codeq, namespaces, shards } = this.server;

@@ -6,6 +6,8 @@ import type { ServerOptions } from "../config/options.js";
 /** The server-wide limits on open event streams and on waiting fetches. One API key can use a third of each limit. */
 const eventStreamsMax = 12_000;
 const waitingFetchesMax = 60_000;
+/** The server-wide limit on open `StreamCalls` streams. Beyond it, the SDKs send their frames as POST requests. */
+const callStreamsMax = 30_000;
 /** The maximum number of jobs that requests wait for. Each takes a few hundred bytes of memory. */
 const awaitedJobsMax = 600_000;
 /** The maximum number of running and waiting searches. A single client can use half of them. */
@@ -37,6 +39,7 @@ export interface OpenLimits {
    * there is no limit.
    */
   readonly lifecycleStreams: OpenLimit | undefined;
+  readonly callStreams: OpenLimit;
   readonly eventStreams: OpenLimit;
   readonly waitingFetches: OpenLimit;
   readonly awaitedJobs: OpenLimit;
@@ -63,6 +66,7 @@ export function openLimits({ streamsOpenMax }: ServerOptions, namesOf: ClientNam
   return {
     lifecycleStreams:
       streamsOpenMax === 0 ? undefined : new OpenLimit("open lifecycle streams", 2 * streamsOpenMax, tenants),
+    callStreams: new OpenLimit("open streams of calls", callStreamsMax, namesOf),
     eventStreams: new OpenLimit("open event streams", eventStreamsMax, namesOf),
     waitingFetches: new OpenLimit("waiting fetches", waitingFetchesMax, namesOf),
     awaitedJobs: new OpenLimit("awaited jobs", awaitedJobsMax, namesOf),

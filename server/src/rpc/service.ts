@@ -19,7 +19,7 @@ import {
   type ServerStreamHandler,
   type UnaryHandler,
 } from "@corvo/transport";
-import { CallContext, InterceptedCall } from "../util/call-context.js";
+import { CallContext, InterceptedCall, InterceptedResponse } from "../util/call-context.js";
 import { decode, decodeSteps, encode } from "../util/messages.js";
 import { shortRequestBytesMax, whileWanted } from "./long-requests.js";
 
@@ -72,14 +72,8 @@ function unary(
   { method, impl }: Implementation<"unary">,
   interceptors: readonly Interceptor[],
 ): UnaryHandler {
-  const run = async (request: InterceptedCall): Promise<UnaryResponse> => ({
-    stream: false,
-    service: method.parent,
-    method,
-    header: request.context.responseHeader,
-    trailer: request.context.responseTrailer,
-    message: create(method.output, await impl(request.message, request.context)),
-  });
+  const run = async (request: InterceptedCall): Promise<UnaryResponse> =>
+    new InterceptedResponse(request, create(method.output, await impl(request.message, request.context)));
   type Next = ReturnType<Interceptor>;
   const intercepted = interceptors.reduceRight((next, interceptor) => interceptor(next), run as Next);
   return {

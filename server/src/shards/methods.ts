@@ -4,6 +4,7 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { CallService } from "@corvo/gen/corvo/v1/call_pb.js";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { NamespaceService } from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -31,10 +32,10 @@ export function belongsToServer(method: DescMethod): boolean {
 /**
  * Reports whether the caller's namespace must be assigned to a shard before this method runs. A unary read needs no
  * assignment, because a namespace without a shard has no data. A streaming read does need one, because it must listen
- * on the shard where the namespace's jobs will be stored.
+ * on the shard where the namespace's jobs will be stored. In a frame of calls, each call gets its own assignment.
  */
 export function needsShard(method: DescMethod): boolean {
   const isSingleRead =
     method.methodKind === "unary" && method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS;
-  return !isSingleRead && !belongsToServer(method);
+  return !isSingleRead && !belongsToServer(method) && method !== CallService.method.streamCalls;
 }

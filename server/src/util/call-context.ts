@@ -7,6 +7,7 @@ import {
   createContextValues,
   type HandlerContext,
   type UnaryRequest,
+  type UnaryResponse,
 } from "@connectrpc/connect";
 import type { Clock } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
@@ -112,5 +113,28 @@ export class InterceptedCall implements UnaryRequest {
   }
   get contextValues(): ContextValues {
     return this.context.values;
+  }
+}
+
+/** Implements Connect's `UnaryResponse`. Creating its headers would cost more than a short call, so that is put off. */
+export class InterceptedResponse implements UnaryResponse {
+  readonly stream = false;
+
+  constructor(
+    private readonly request: InterceptedCall,
+    readonly message: Message,
+  ) {}
+
+  get service(): DescService {
+    return this.request.service;
+  }
+  get method(): DescMethodUnary {
+    return this.request.method;
+  }
+  get header(): Headers {
+    return this.request.context.responseHeader;
+  }
+  get trailer(): Headers {
+    return this.request.context.responseTrailer;
   }
 }

@@ -74,6 +74,8 @@ export const readMessages = [
   "corvo.v1.StepStart",
   "corvo.v1.StepUpdate",
   "corvo.v1.StepWait",
+  "corvo.v1.StreamCallsRequest",
+  "corvo.v1.StreamCallsResponse",
   "corvo.v1.Suspension",
   "corvo.v1.Undoing",
   "corvo.v1.UnreadSignal",

@@ -2302,7 +2302,7 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc0\x01\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1ccorvo/options/v1/short.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc0\x01\n" +
 	"\bStepUndo\x12\x1a\n" +
 	"\x04step\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04step\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x121\n" +
@@ -2525,7 +2525,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x10STEP_ACTION_PARK\x10\x02\x12\x14\n" +
 	"\x10STEP_ACTION_STOP\x10\x03\x12\x19\n" +
 	"\x15STEP_ACTION_SUSPENDED\x10\x04\x12\x1a\n" +
-	"\x16STEP_ACTION_LEASE_LOST\x10\x052\x92\x06\n" +
+	"\x16STEP_ACTION_LEASE_LOST\x10\x052\x9a\x06\n" +
 	"\vStepService\x12\x98\x01\n" +
 	"\n" +
 	"WriteSteps\x12\x1b.corvo.v1.WriteStepsRequest\x1a\x1c.corvo.v1.WriteStepsResponse\"O\x92\xb5\x18\x0e2\n" +
@@ -2534,11 +2534,11 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\tListSteps\x12\x1a.corvo.v1.ListStepsRequest\x1a\x1b.corvo.v1.ListStepsResponse\":\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02\x1d\x12\x1b/api/v1/jobs/{job_id}/steps\x90\x02\x01\x12\x91\x01\n" +
 	"\fPreviewRetry\x12\x1d.corvo.v1.PreviewRetryRequest\x1a\x1e.corvo.v1.PreviewRetryResponse\"B\xa2\xb5\x18\x10\n" +
-	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02%\x12#/api/v1/jobs/{job_id}/retry-preview\x90\x02\x01\x12\x9c\x01\n" +
-	"\tSignalJob\x12\x1a.corvo.v1.SignalJobRequest\x1a\x1b.corvo.v1.SignalJobResponse\"V\x92\xb5\x18\x102\fSIGNAL_ERROR`\x01\xa2\xb5\x18\x14\n" +
-	"\asignals\x12\x05write\x18\x05 \x03\xaa\xb5\x18\f\bp\x12\x06signal \x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/signals\x12\xb1\x01\n" +
-	"\rDeleteSignals\x12\x1e.corvo.v1.DeleteSignalsRequest\x1a\x1f.corvo.v1.DeleteSignalsResponse\"_\x92\xb5\x18\x0e2\fSIGNAL_ERROR\xa2\xb5\x18\x12\n" +
-	"\x04jobs\x12\x06delete\x18\x06 \x03\xaa\xb5\x18\x04\bx \x01\x82\xd3\xe4\x93\x02):\x01*\"$/api/v1/jobs/{job_id}/delete-signalsB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02%\x12#/api/v1/jobs/{job_id}/retry-preview\x90\x02\x01\x12\xa0\x01\n" +
+	"\tSignalJob\x12\x1a.corvo.v1.SignalJobRequest\x1a\x1b.corvo.v1.SignalJobResponse\"Z\x92\xb5\x18\x102\fSIGNAL_ERROR`\x01\xa2\xb5\x18\x14\n" +
+	"\asignals\x12\x05write\x18\x05 \x03\xaa\xb5\x18\f\bp\x12\x06signal \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/signals\x12\xb5\x01\n" +
+	"\rDeleteSignals\x12\x1e.corvo.v1.DeleteSignalsRequest\x1a\x1f.corvo.v1.DeleteSignalsResponse\"c\x92\xb5\x18\x0e2\fSIGNAL_ERROR\xa2\xb5\x18\x12\n" +
+	"\x04jobs\x12\x06delete\x18\x06 \x03\xaa\xb5\x18\x04\bx \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02):\x01*\"$/api/v1/jobs/{job_id}/delete-signalsB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_step_proto_rawDescOnce sync.Once

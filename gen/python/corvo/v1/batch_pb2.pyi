@@ -1,6 +1,7 @@
 import datetime
 
 from corvo.options.v1 import options_pb2 as _options_pb2
+from corvo.options.v1 import short_pb2 as _short_pb2
 from corvo.v1 import job_pb2 as _job_pb2
 from corvo.v1 import search_pb2 as _search_pb2
 from corvo.v1 import worker_pb2 as _worker_pb2

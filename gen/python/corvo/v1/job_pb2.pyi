@@ -1,6 +1,7 @@
 import datetime
 
 from corvo.options.v1 import options_pb2 as _options_pb2
+from corvo.options.v1 import short_pb2 as _short_pb2
 from corvo.v1 import flow_pb2 as _flow_pb2
 from corvo.v1 import hold_pb2 as _hold_pb2
 from corvo.v1 import queue_pb2 as _queue_pb2

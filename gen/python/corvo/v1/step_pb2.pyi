@@ -1,6 +1,7 @@
 import datetime
 
 from corvo.options.v1 import options_pb2 as _options_pb2
+from corvo.options.v1 import short_pb2 as _short_pb2
 from corvo.v1 import flow_pb2 as _flow_pb2
 from corvo.v1 import worker_pb2 as _worker_pb2
 from google.api import annotations_pb2 as _annotations_pb2

@@ -10,6 +10,7 @@ from google.protobuf.internal import builder as _builder
 # These calls load the dependencies even if import statements are lazy.
 __import__("google.protobuf.descriptor_pb2")
 __import__("corvo.options.v1.options_pb2")
+__import__("corvo.options.v1.short_pb2")
 __import__("corvo.v1.flow_pb2")
 __import__("google.protobuf.timestamp_pb2")
 __import__("corvo.v1.hold_pb2")

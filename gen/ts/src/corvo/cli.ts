@@ -372,7 +372,7 @@ export const methods = {
   ]},
   bulkGetJobs: {"routes":[{"verb":"POST","path":"/api/v1/jobs/bulk-get","hasBody":true}],"isRead":true,"rowsField":"jobs","fields":[
     {"name":"job_ids","kind":"text","repeated":true,"required":true,"help":["The IDs of the jobs to return."]},
-    {"name":"partial","kind":"bool","help":["Shows only the jobs that can be read now and that fit into about 2 MiB, and never waits behind long reads.","The SDKs use this to combine concurrent reads."]},
+    {"name":"partial","kind":"bool","help":["Shows only the jobs that can be read now and that fit into about 2 MiB, and never waits behind long reads."]},
   ]},
   awaitJobs: {"routes":[{"verb":"POST","path":"/api/v1/jobs/await","hasBody":true}],"isRead":true,"rowsField":"jobs","fields":[
     {"name":"job_ids","kind":"text","repeated":true,"help":["The IDs of the jobs to wait for.","Without any, the server responds at once."]},

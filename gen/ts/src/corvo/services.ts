@@ -11,6 +11,7 @@ import { SearchService } from "./v1/search_pb.js";
 import { BatchService } from "./v1/batch_pb.js";
 import { BudgetService } from "./v1/budget_pb.js";
 import { BulkService } from "./v1/bulk_pb.js";
+import { CallService } from "./v1/call_pb.js";
 import { DevService } from "./v1/dev_pb.js";
 import { EventService } from "./v1/event_pb.js";
 import { LimitService } from "./v1/limit_pb.js";
@@ -41,6 +42,7 @@ export const services: readonly DescService[] = [
   BatchService,
   BudgetService,
   BulkService,
+  CallService,
   DevService,
   EventService,
   LimitService,

@@ -51,6 +51,8 @@ export interface Call {
   readonly protocol: "connect" | "grpc" | "grpc-web" | "rest";
   /** Whether this is a Connect call without side effects that was sent as an HTTP GET. */
   readonly get?: boolean;
+  /** Whether the call shares a request of `StreamCalls` with other calls. It then has that request's headers. */
+  readonly isInFrame?: boolean;
   /** The HTTP method and URL, if this is a REST call. */
   readonly rest?: { readonly verb: string; readonly url: string };
   /** Returns a request header by its lower-case name. Several values are joined with commas. */
@@ -152,6 +154,8 @@ export interface Route {
    * over HTTP/1.1. The stream's first response is the result.
    */
   singleExchange?: boolean;
+  /** Whether a shutdown lets this stream's current message finish, as it does with a unary call. */
+  finishesMessage?: boolean;
 }
 
 /** Returns a method's path, which is `/package.Service/Method`. */

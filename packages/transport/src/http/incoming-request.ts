@@ -16,10 +16,16 @@ export interface Placement {
    * Waits until it is known who serves a request for which `isHere` was false. Resolves to true for this node, false
    * for another node, or an error if no node can.
    */
-  decide(request: IncomingRequest): Promise<boolean | RpcError>;
+  decide(request: PlacedRequest): Promise<boolean | RpcError>;
   /** Forwards a request to the other node, and relays its response. */
   readonly forward: NodeHandler;
 }
+
+/** What decides where a request is served. A call in a frame has it too. */
+export type PlacedRequest = Pick<
+  IncomingRequest,
+  "verb" | "path" | "header" | "peer" | "forwarded" | "isGone" | "addHeader"
+>;
 
 /** One request over HTTP/1.1 or HTTP/2. */
 export interface IncomingRequest {

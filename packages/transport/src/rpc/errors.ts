@@ -71,8 +71,13 @@ function detailOf(reason: string, field: string | undefined, retryAfterMs: numbe
   return create(ErrorDetailSchema, {
     reason,
     field: field ?? "",
-    retryAfterMs: Math.min(Math.max(0, Math.ceil(retryAfterMs ?? 0)), 0xffff_ffff),
+    retryAfterMs: retryAfterMsOf(retryAfterMs),
   });
+}
+
+/** Converts a delay to the value of a `retry_after_ms` field. */
+export function retryAfterMsOf(ms = 0): number {
+  return Math.min(Math.max(0, Math.ceil(ms)), 0xffff_ffff);
 }
 
 /** Converts an error to the form in which connect-es throws it. */

@@ -18,6 +18,7 @@ const featureLevels: Record<string, number> = {
   output: 1,
   hand_back: 2,
   fingerprint_fields: 2,
+  call_frames: 2,
 };
 
 function featuresAt(level: number): string[] {

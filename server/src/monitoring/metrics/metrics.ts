@@ -335,6 +335,11 @@ export class Metrics {
       "Lifecycle frames processed. A frame is one batch of enqueues, fetches and acknowledgements.",
       () => streams.frames,
     );
+    counter(
+      "corvo_call_frames_total",
+      "Frames of short calls, such as reads and cancellations. Each call also counts as a request of its own method.",
+      () => streams.callFrames,
+    );
     counter("corvo_lifecycle_streams_total", "Lifecycle streams that clients have opened.", () => streams.opened);
     counter(
       "corvo_lifecycle_overload_total",
@@ -537,6 +542,8 @@ export interface StreamCounters {
   opened: number;
   framesInFlight: number;
   frames: number;
+  /** The frames of `StreamCalls`. */
+  callFrames: number;
   idleFetches: number;
   overloaded: number;
 }

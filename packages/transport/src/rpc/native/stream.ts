@@ -52,6 +52,7 @@ export class StreamCall extends NativeCall implements MessageSink {
   /** Whether the handler is processing a message, so that the next one has to wait. */
   #busy = false;
   #inputEnded = false;
+  #isShutdownDue = false;
   #paused = false;
   #dirty = false;
   #isFlushDue = false;
@@ -239,7 +240,8 @@ export class StreamCall extends NativeCall implements MessageSink {
     this.#busy = true;
     this.after(done, () => {
       this.#busy = false;
-      if (!this.finished) this.#pump();
+      if (this.#isShutdownDue) this.shutdown();
+      else if (!this.finished) this.#pump();
     });
   }
 
@@ -404,6 +406,8 @@ export class StreamCall extends NativeCall implements MessageSink {
 
   shutdown(): void {
     if (this.route.handler.kind === "unary") return;
+    this.#isShutdownDue = true;
+    if (this.route.finishesMessage && this.#busy) return;
     this.fail(rejected("SHUTTING_DOWN", "the server is shutting down", { retryAfterMs: 100 }));
   }
 }
