@@ -139,7 +139,7 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   metric: async ({ bed }, { name }) => ({ value: await bed.metric(String(name)) }),
   /** Begins to count what the servers receive. */
   count: async (player) => void (player.countedFrom = await traffic(player.bed)),
-  /** Returns the `frames`, HTTP `requests`, `singleReads` and `combinedReads` that the servers have received since `count`. */
+  /** Returns the `frames`, HTTP `requests`, `reads` of jobs and `callFrames` that the servers have received since `count`. */
   counted: ({ bed, countedFrom }) => traffic(bed, countedFrom),
   /** `{ path, body }`: a REST call that bypasses the SDK. It returns the response as `text` and as `json`. */
   async rest({ bed }, { path, body }) {
@@ -240,7 +240,7 @@ function tally(jobs: readonly Made[]): Record<"queues" | "groups", Record<string
   };
 }
 
-type Traffic = Record<"frames" | "requests" | "singleReads" | "combinedReads", number>;
+type Traffic = Record<"frames" | "requests" | "reads" | "callFrames", number>;
 
 /** Returns what the servers have received since an earlier result. Only finished RPCs count as requests. */
 async function traffic(bed: Bed, since?: Traffic): Promise<Traffic> {
@@ -248,8 +248,8 @@ async function traffic(bed: Bed, since?: Traffic): Promise<Traffic> {
   return {
     frames: sum("corvo_lifecycle_frames_total") - (since?.frames ?? 0),
     requests: sum("corvo_http_requests_total", "/corvo.v1.") - (since?.requests ?? 0),
-    singleReads: sum("corvo_http_requests_total", '/GetJob"') - (since?.singleReads ?? 0),
-    combinedReads: sum("corvo_http_requests_total", "/BulkGetJobs") - (since?.combinedReads ?? 0),
+    reads: sum("corvo_http_requests_total", '/GetJob"') - (since?.reads ?? 0),
+    callFrames: sum("corvo_call_frames_total") - (since?.callFrames ?? 0),
   };
 }
 

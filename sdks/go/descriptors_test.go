@@ -45,7 +45,7 @@ var notOffered = map[string][]string{
 	"an error of Go has no class that says more":    {"FailRequest.error_type"},
 	"only Celery repeats a task in another job":     {"FailRequest.cancel"},
 	"the SDK waits only for finished jobs":          {"AwaitJobsRequest.states"},
-	"only the transport sets it":                    {"BulkGetJobsRequest.partial"},
+	"concurrent reads share a frame instead":        {"BulkGetJobsRequest.partial"},
 	"only a worker fetches by a pattern":            {"FetchBatchRequest.pattern"},
 	"a worker has a single queue set":               {"QueueSelector.exclude"},
 	"a worker repeats its declaration instead":      {"DeclareSchedulesRequest.force"},

@@ -43,7 +43,7 @@ func (j *JobInfo) ReadResult(result any) error {
 // Job returns a job with its state, payload, result and errors. It fails with [NotFound] if the job does not exist.
 // Concurrent calls share requests.
 func (c *Client) Job(ctx context.Context, id string) (*JobInfo, error) {
-	answer, err := call(ctx, c, c.conn.GetJob, &corvov1.GetJobRequest{JobId: id})
+	answer, err := call(ctx, c, c.rpc.job.GetJob, &corvov1.GetJobRequest{JobId: id})
 	if err != nil {
 		return nil, err
 	}

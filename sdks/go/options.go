@@ -85,7 +85,7 @@ func WithAPIKey(key string) ClientOption { return func(o *clientOptions) { o.API
 
 // WithBearerToken sets a function that returns the bearer token of each call, for example a cached token of an identity
 // provider. If it fails, the call fails with the reason [Unavailable] after the usual retries. Because the token can
-// depend on the caller's context, concurrent enqueues and reads cannot share a request. Default: no token.
+// depend on the caller's context, concurrent calls cannot share a request. Default: no token.
 func WithBearerToken(token func(context.Context) (string, error)) ClientOption {
 	return func(o *clientOptions) { o.Bearer = token }
 }
@@ -130,8 +130,8 @@ func WithFollowLeader(follow bool) ClientOption {
 }
 
 // WithRoundTripper sends all requests through your own HTTP transport. [WithTLS] and the proxy variables then have no
-// effect. The client uses streams only if the transport supports HTTP/2, without TLS for http addresses. Default: the
-// client's own transport.
+// effect. The client uses streams only if the transport supports HTTP/2, without TLS for http addresses. Reads and
+// actions on jobs do not share requests, so the transport sees each of them. Default: the client's own transport.
 func WithRoundTripper(roundTripper http.RoundTripper) ClientOption {
 	return func(o *clientOptions) { o.RoundTripper = roundTripper }
 }

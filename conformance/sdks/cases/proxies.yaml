@@ -62,6 +62,27 @@
       gives: { frames: $any, requests: 0 }
       eventually: true
 
+- name: "reads and cancellations share frames behind {what}"
+  tags: [sdk]
+  each:
+    - { what: nginx with proxy_pass, proxy: { program: nginx } }
+    - { what: nginx with http2 and proxy_pass, proxy: { program: nginx, http2: true } }
+    - { what: nginx with grpc_pass, proxy: { program: nginx, http2: true, http2Upstream: true } }
+  steps:
+    - enqueueMany: { jobs: [{ $times: 30, queue: =q, payload: 1 }] }
+      as: many
+    - proxy: $proxy
+      as: front
+    - *process
+    - *connect
+    - count:
+    - cancelEach: { jobs: $many.jobs }
+      gives: { outcomes: [{ $times: 30, status: cancelled }] }
+    - jobEach: { jobs: $many.jobs }
+      gives: { outcomes: [{ $times: 30, state: cancelled }] }
+    - counted:
+      gives: { callFrames: 1..60, reads: 30 }
+
 # nginx allows 1 MiB for a request, and a stream is one request.
 - name: "ten enqueues and ten results of 200 kB at once pass {what}"
   each:

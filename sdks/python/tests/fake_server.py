@@ -11,7 +11,7 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
-from corvo.v1 import auth_pb2 as auth, job_pb2 as jobs, worker_pb2 as pb
+from corvo.v1 import auth_pb2 as auth, call_pb2 as calls, job_pb2 as jobs, worker_pb2 as pb
 
 INFO = pb.GetServerInfoResponse(features=["flow"])
 _REQUESTS = {
@@ -23,7 +23,8 @@ _REQUESTS = {
     "GetServerInfo": pb.GetServerInfoRequest,
     "WhoAmI": auth.WhoAmIRequest,
     "GetJob": jobs.GetJobRequest,
-    "BulkGetJobs": jobs.BulkGetJobsRequest,
+    "CancelJob": jobs.CancelJobRequest,
+    "StreamCalls": calls.StreamCallsRequest,
 }
 
 

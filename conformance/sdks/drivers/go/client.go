@@ -98,10 +98,11 @@ func nothing(do func(ctx context.Context, c *corvo.Client, a args) error) client
 	return func(ctx context.Context, c *corvo.Client, a args) (any, error) { return object{}, do(ctx, c, a) }
 }
 
-// listedJob is a job of enqueueEach or jobEach.
+// listedJob is a job of enqueueEach, jobEach or cancelEach.
 type listedJob struct {
 	newJob
 	ID               string
+	MinIndex         uint64
 	RequestTimeoutMs float64
 	AbortAfterMs     *float64
 }
@@ -161,7 +162,15 @@ var clientVerbs = map[string]clientVerb{
 	},
 	"jobEach": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
 		return each(ctx, a, func(job listedJob) oneCall {
-			return func(ctx context.Context) (any, error) { return c.Job(ctx, job.ID) }
+			return func(ctx context.Context) (any, error) { return c.AtLeast(job.MinIndex).Job(ctx, job.ID) }
+		})
+	},
+	"cancelEach": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		return each(ctx, a, func(job listedJob) oneCall {
+			return func(ctx context.Context) (any, error) {
+				status, err := c.Cancel(ctx, job.ID)
+				return object{"status": status}, err
+			}
 		})
 	},
 	"validate": nothing(func(ctx context.Context, c *corvo.Client, a args) error {

@@ -78,7 +78,13 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
 
     async def job_each(args: Args) -> Args:
         async def one(own: corvo.Client, job: Args) -> Args:
-            return view(await own.job(job["id"]))
+            return view(await own.at_least(job.get("minIndex", 0)).job(job["id"]))
+
+        return await each(args, one)
+
+    async def cancel_each(args: Args) -> Args:
+        async def one(own: corvo.Client, job: Args) -> Args:
+            return {"status": await own.cancel(job["id"])}
 
         return await each(args, one)
 
@@ -208,6 +214,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
         "finished": finished,
         "job": job,
         "jobEach": job_each,
+        "cancelEach": cancel_each,
         "revise": revise,
         "invoke": invoke,
     }

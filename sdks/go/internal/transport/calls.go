@@ -21,7 +21,12 @@ type Method[Request, Response any] func(context.Context, *connect.Request[Reques
 // Call sends a request, and retries it within the client's limits of time and tries.
 func Call[Request, Response any](ctx context.Context, c *Client, m Method[Request, Response], request *Request) (*Response, error) {
 	response, err := c.send(ctx, request, func(ctx context.Context) (connect.AnyResponse, error) {
-		return m(ctx, connect.NewRequest(request))
+		got := connect.NewResponse(new(Response))
+		err := c.tryInFrame(ctx, any(request).(proto.Message), any(got.Msg).(proto.Message), func() (err error) {
+			got, err = m(ctx, connect.NewRequest(request))
+			return err
+		})
+		return got, err
 	})
 	typed, _ := response.(*Response) // The response is nil after an error.
 	return typed, err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
 	"corvo.dev/corvo/internal/core"
 )
@@ -49,11 +50,12 @@ type Client struct {
 	auth corvov1connect.AuthServiceClient
 	jobs corvov1connect.JobServiceClient
 	// frames sends a single frame as a unary call to the path of the stream.
-	frames    *connect.Client[Frame, FrameResponse]
-	connector *connector
-	servers   *servers
-	reads     jobReads
-	end       context.CancelCauseFunc
+	frames *connect.Client[Frame, FrameResponse]
+	// callFrames does the same for a frame of short calls.
+	callFrames *connect.Client[corvov1.StreamCallsRequest, corvov1.StreamCallsResponse]
+	connector  *connector
+	servers    *servers
+	end        context.CancelCauseFunc
 	// isQuiet is true once a server has responded, or the client has warned that none does.
 	isQuiet atomic.Bool
 }
@@ -72,7 +74,7 @@ func New(o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{Options: o, servers: servers, reads: jobReads{open: make(chan struct{}, openReadsMax)}}
+	c := &Client{Options: o, servers: servers}
 	c.Life, c.end = context.WithCancelCause(context.Background())
 	if c.connector, err = newConnector(c.Life, &c.Options); err != nil {
 		return nil, err
@@ -81,6 +83,7 @@ func New(o Options) (*Client, error) {
 	c.Output = Service(c, corvov1connect.NewOutputServiceClient)
 	c.Step, c.jobs = Service(c, corvov1connect.NewStepServiceClient), Service(c, corvov1connect.NewJobServiceClient)
 	c.frames = connect.NewClient[Frame, FrameResponse](c.connector, framesURL, sendLimit)
+	c.callFrames = connect.NewClient[corvov1.StreamCallsRequest, corvov1.StreamCallsResponse](c.connector, callFramesURL, sendLimit)
 	servers.serves, servers.proxy = c.serves, c.connector.proxy
 	if o.FollowsLeader {
 		servers.probe = c.probeLeader

@@ -66,9 +66,9 @@ func (c *Client) exchangeAt(ctx context.Context, t target, f *Frame) (*FrameResp
 	timeout := time.Duration(f.WaitMs)*time.Millisecond + c.AnswerTime
 	var response *FrameResponse
 	wasUnknown, size := false, proto.Size(f)
-	if s := c.takeStream(t, r, size); s != nil {
+	if s := c.takeStream(t, r, r.streams, size); s != nil {
 		var sent bool
-		response, sent = s.exchange(ctx, f, timeout)
+		response, sent = exchangeOn(ctx, s, f, timeout, func(got *FrameResponse) bool { return got.RequestId == f.RequestId })
 		wasUnknown = sent && response == nil
 		if response == nil || response.Error == string(core.NotLeader) { // the server ends the stream after that error
 			s.close()

@@ -12,7 +12,9 @@ package transport
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -20,6 +22,7 @@ import (
 	"sync"
 	"time"
 
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
 	"google.golang.org/protobuf/proto"
 )
@@ -43,8 +46,9 @@ const (
 	streamBufferMax = 128 << 10
 )
 
-// streamPool has the idle streams to one address.
+// streamPool has the idle streams of one method to one address.
 type streamPool struct {
+	url       string
 	mu        sync.Mutex
 	idle      []*stream
 	isOpening bool
@@ -57,8 +61,7 @@ type streamPool struct {
 
 // takeStream returns an idle stream with room for a frame of this size. If there is none, it returns nil and opens one for
 // a later frame.
-func (c *Client) takeStream(t target, r *route, frameBytes int) *stream {
-	p := r.streams
+func (c *Client) takeStream(t target, r *route, p *streamPool, frameBytes int) *stream {
 	if p == nil || frameBytes > streamBytesMax/2 {
 		return nil
 	}
@@ -78,7 +81,7 @@ func (c *Client) takeStream(t target, r *route, frameBytes int) *stream {
 	if !p.isOpening && !time.Now().Before(p.retryAt) {
 		p.isOpening = true
 		go func() {
-			s := c.openStream(t)
+			s := c.openStream(t, p.url)
 			if s != nil && r.mayUseH2C {
 				r.usesH2C.Store(true)
 			}
@@ -147,14 +150,14 @@ type stream struct {
 }
 
 // openStream returns a stream whose empty first frame has been answered, or nil.
-func (c *Client) openStream(t target) *stream {
+func (c *Client) openStream(t target, url string) *stream {
 	t.kind = requestStream
 	ctx, abort := context.WithCancel(onto(c.Life, t))
 	body, requests := io.Pipe()
 	// The transport notices the end of the context only when it is not reading the body.
 	context.AfterFunc(ctx, func() { requests.CloseWithError(ctx.Err()) })
 	s := &stream{requests: requests, abort: abort, timer: time.AfterFunc(streamOpenTimeout, abort), sent: envelopeBytes}
-	request, _ := http.NewRequestWithContext(ctx, http.MethodPost, framesURL, struct { // the arguments are valid
+	request, _ := http.NewRequestWithContext(ctx, http.MethodPost, url, struct { // the arguments are valid
 		io.Reader
 		io.Closer
 	}{io.MultiReader(bytes.NewReader(make([]byte, envelopeBytes)), body), body})
@@ -168,7 +171,8 @@ func (c *Client) openStream(t target) *stream {
 		context.AfterFunc(ctx, func() { response.Body.Close() })
 		if response.StatusCode == http.StatusOK && response.ProtoMajor >= 2 &&
 			response.Header.Get("Content-Type") == "application/connect+proto" {
-			if first, err := s.receive(); err == nil && first.Error == "" {
+			// Each method answers an empty frame with an empty message, unless it has an error to report.
+			if first, err := s.receive(); err == nil && len(first) == 0 {
 				c.servers.followInBackground(c.Life, t, response.Header.Get(leaderHeader))
 				return s
 			}
@@ -178,9 +182,11 @@ func (c *Client) openStream(t target) *stream {
 	return nil
 }
 
-// exchange sends a frame and returns its response. If the response is nil, the stream is broken, and sent says whether the
-// server may have received the frame.
-func (s *stream) exchange(ctx context.Context, f *Frame, timeout time.Duration) (response *FrameResponse, sent bool) {
+// exchangeOn sends a frame and returns its response. If the response is nil, the stream is broken, and sent says whether the
+// server may have executed the frame. isOwn keeps an earlier response that arrives twice from passing for this one.
+func exchangeOn[Response any](
+	ctx context.Context, s *stream, f proto.Message, timeout time.Duration, isOwn func(*Response) bool,
+) (response *Response, sent bool) {
 	defer context.AfterFunc(ctx, s.abort)()
 	s.timer.Reset(timeout)
 	message, err := proto.MarshalOptions{}.MarshalAppend(append(s.buffer[:0], make([]byte, envelopeBytes)...), f)
@@ -194,33 +200,62 @@ func (s *stream) exchange(ctx context.Context, f *Frame, timeout time.Duration) 
 		return nil, false
 	}
 	for {
-		response, err := s.receive()
+		message, err := s.receive()
 		if err != nil {
+			// StreamCalls reports an error of its own only between two frames.
+			_, isOfCalls := f.(*corvov1.StreamCallsRequest)
+			said, isSaid := err.(*core.Error)
+			return nil, !isOfCalls || !isSaid || said.OutcomeUnknown()
+		}
+		response := new(Response)
+		if proto.Unmarshal(message, any(response).(proto.Message)) != nil {
 			return nil, true
 		}
-		if response.RequestId == f.RequestId { // an earlier response that arrives twice must not pass for this one
+		if isOwn(response) {
 			return response, true
 		}
 	}
 }
 
-func (s *stream) receive() (*FrameResponse, error) {
+// receive returns the next message, which is valid until the stream is used again.
+func (s *stream) receive() ([]byte, error) {
 	header := append(s.buffer[:0], make([]byte, envelopeBytes)...)
 	if _, err := io.ReadFull(s.responses, header); err != nil {
 		return nil, err
 	}
 	// A response can be larger than a request, because one fetch can return many large jobs.
-	size := binary.BigEndian.Uint32(header[1:])
-	if header[0] != 0 || size > 8*MessageBytesMax {
-		return nil, errors.New("the server closed the stream")
+	isEnd, size := header[0] != 0, binary.BigEndian.Uint32(header[1:])
+	if size > 8*MessageBytesMax {
+		return nil, errors.New("the server's response is too large")
 	}
 	message := slices.Grow(header[:0], int(size))[:size]
 	s.keep(message)
 	if _, err := io.ReadFull(s.responses, message); err != nil {
 		return nil, err
 	}
-	response := new(FrameResponse)
-	return response, proto.Unmarshal(message, response)
+	if isEnd {
+		return nil, endOfStream(message)
+	}
+	return message, nil
+}
+
+// endOfStream decodes the last message of a Connect stream. Only an error with Corvo's reason becomes a [core.Error].
+func endOfStream(message []byte) error {
+	var end struct {
+		Error struct {
+			Code, Message string
+			Details       []struct{ Type, Value string }
+		}
+	}
+	_ = json.Unmarshal(message, &end) // anything else has no details
+	for _, packed := range end.Error.Details {
+		detail := new(corvov1.ErrorDetail)
+		value, err := base64.RawStdEncoding.DecodeString(packed.Value)
+		if err == nil && packed.Type == string(proto.MessageName(detail)) && proto.Unmarshal(value, detail) == nil {
+			return &core.Error{Reason: core.Reason(detail.Reason), Code: end.Error.Code, Message: end.Error.Message}
+		}
+	}
+	return errors.New("the server closed the stream")
 }
 
 func (s *stream) keep(buffer []byte) {

@@ -55,8 +55,9 @@ type route struct {
 	mayUseH2C bool
 	// usesH2C is true while HTTP/2 without TLS is known to work.
 	usesH2C atomic.Bool
-	// streams is nil if streams are ruled out.
-	streams *streamPool
+	// These have the streams of StreamLifecycle and of StreamCalls. They are nil if streams are ruled out.
+	streams, callStreams *streamPool
+	lanes                callLanes
 }
 
 func newConnector(life context.Context, o *Options) (*connector, error) {
@@ -130,7 +131,7 @@ func (c *connector) routeTo(address string) *route {
 	if !c.o.OnlyHTTP1 {
 		r.mayUseH2C = r.base.Scheme == "http" && c.proxy.proxyFor(r.base) == nil
 		if r.mayUseH2C || r.base.Scheme == "https" {
-			r.streams = new(streamPool)
+			r.streams, r.callStreams = &streamPool{url: framesURL}, &streamPool{url: callFramesURL}
 		}
 	}
 	c.routes[address] = r

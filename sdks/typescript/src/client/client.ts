@@ -22,7 +22,6 @@ import { validating } from "../transport/validate-only.js";
 import { Access, Batches, Budgets } from "./call-groups.js";
 import { ClientBase } from "./client-base.gen.js";
 import { JobWaiters, resultAtTimeout, resultOf } from "./finished.js";
-import { JobReads } from "./job-reads.js";
 import { Schedules } from "./schedules.js";
 import { Search } from "./search.js";
 
@@ -58,8 +57,6 @@ export class CorvoClient extends ClientBase {
   /** Manages API keys, roles and namespaces, and reads the audit log. */
   readonly access = new Access(this.caller);
   private waiters: JobWaiters | undefined;
-  /** Reads can share a request whenever enqueues can, because all calls then have the same credentials. */
-  private readonly reads = this.enqueuer && new JobReads(this.rpc.jobs);
 
   /** @internal What a thread needs to open a connection of its own. */
   get connecting(): Connecting | undefined {
@@ -101,7 +98,7 @@ export class CorvoClient extends ClientBase {
   async job<Result = unknown>(id: JobId<Result>, options: CallOptions = {}): Promise<JobInfo<Result>> {
     checkOptions("job", options, callOptionNames);
     const jobId = checkedText(id, "jobId");
-    const { job } = await this.repeat(options, (call) => (this.reads ?? this.rpc.jobs).getJob({ jobId }, call));
+    const { job } = await this.repeat(options, (call) => this.rpc.jobs.getJob({ jobId }, call));
     if (!job) throw new CorvoError(`job "${jobId}" not found`, { code: "not_found", reason: "NOT_FOUND" });
     return decodeJobInfo(job) as JobInfo<Result>;
   }

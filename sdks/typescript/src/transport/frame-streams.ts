@@ -2,7 +2,7 @@
 // every frame, so it writes the Connect protocol directly and uses the generated fast codec.
 
 import type { ClientHttp2Stream } from "node:http2";
-import { fromBinary } from "@bufbuild/protobuf";
+import { type DescMethod, fromBinary } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { contentTypeStreamProto, endStreamFromJson } from "@connectrpc/connect/protocol-connect";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -11,7 +11,7 @@ import { LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js"
 import { ProbeSchedule } from "../core/retry.js";
 import { decodeFetchBatchJob, text } from "./decode-job.gen.js";
 import type { Endpoint } from "./endpoint.js";
-import { Frame, type FrameRequest, type FrameResponse, frameHeaders, frameMethod } from "./frames.js";
+import { Frame, type FrameRequest, type FrameResponse, frameHeaders, frameMethod, type SentFrame } from "./frames.js";
 import { cancelStream, type Http2Connection } from "./http2-connection.js";
 import { unavailable } from "./sockets.js";
 import type { Identity } from "./transport-options.js";
@@ -27,9 +27,28 @@ const probeSeconds = 5;
 /** A flag byte and a length precede each message. */
 const prefixBytes = 5;
 
-/** The streams to one server. Each carries one frame at a time, so that a long poll delays no other frame. */
-export class FrameStreams {
-  private readonly streams = new Set<FrameStream>();
+/** The error of a stream whose path the server does not know, for example because it has an older version. */
+export const missingMethod = new ConnectError(
+  "cannot open a streaming connection: the response has the HTTP status 404. Check the server's URL and any proxy in between.",
+  Code.Unavailable,
+);
+
+/** What the streams need to know about the method whose frames they carry. */
+export interface FrameKind<Request, Response> {
+  readonly method: DescMethod;
+  readonly headers: Record<string, string>;
+  /** Returns a frame that does nothing. */
+  emptyFrame(): SentFrame<Request>;
+  write(writer: Writer, request: Request): void;
+  /** Returns undefined if the response belongs to another frame. An earlier one that comes twice must not pass for this one. */
+  read(bytes: Buffer, start: number, end: number, request: Request): Response | undefined;
+  /** Whether the server ends the stream after this response. */
+  isLast(response: Response): boolean;
+}
+
+/** The streams of one method to one server. Each carries one frame at a time, so that a long poll delays no other frame. */
+export class FrameStreams<Request, Response> {
+  private readonly streams = new Set<FrameStream<Request, Response>>();
   /** The connection on which an empty frame was answered, with the headers that were accepted there. */
   private proven: { connection: Http2Connection; headers: Record<string, string> } | undefined;
   /**
@@ -41,6 +60,7 @@ export class FrameStreams {
   private readonly probes = new ProbeSchedule();
 
   constructor(
+    private readonly kind: FrameKind<Request, Response>,
     private readonly endpoint: Endpoint,
     private readonly baseUrl: string,
     private readonly identity: Identity,
@@ -49,7 +69,7 @@ export class FrameStreams {
   ) {}
 
   /** Returns undefined if streams are not known to work, or if the frame is too large for one. Nothing was sent then. */
-  send(frame: Frame): Promise<FrameResponse | undefined> | undefined {
+  send(frame: SentFrame<Request>): Promise<Response | undefined> | undefined {
     const connection = this.endpoint.http2;
     if (connection === undefined) return undefined;
     if (connection !== this.proven?.connection) return void this.probe(connection);
@@ -66,9 +86,9 @@ export class FrameStreams {
   private sendWith(
     connection: Http2Connection,
     headers: Record<string, string>,
-    frame: Frame,
-  ): Promise<FrameResponse> | undefined {
-    const bytes = encode(frame.request);
+    frame: SentFrame<Request>,
+  ): Promise<Response> | undefined {
+    const bytes = encode(this.kind, frame.request);
     if (bytes.length > streamBytesMax) return undefined;
     if (bytes.length > this.passedBytes) {
       frame.onPassed = () => (this.passedBytes = Math.max(this.passedBytes, bytes.length));
@@ -84,20 +104,21 @@ export class FrameStreams {
     return this.open(connection, headers).send(frame, bytes);
   }
 
-  private open(connection: Http2Connection, headers: Record<string, string>): FrameStream {
-    const { pathname } = new URL(`${this.baseUrl}/${frameMethod.parent.typeName}/${frameMethod.name}`);
+  private open(connection: Http2Connection, headers: Record<string, string>): FrameStream<Request, Response> {
+    const { kind } = this;
+    const { pathname } = new URL(`${this.baseUrl}/${kind.method.parent.typeName}/${kind.method.name}`);
     const protocol = { "content-type": contentTypeStreamProto, "connect-protocol-version": "1" };
-    const request = connection.request(pathname, { ...headers, ...frameHeaders, ...protocol });
+    const request = connection.request(pathname, { ...headers, ...kind.headers, ...protocol });
     request.on("response", this.onHeaders);
-    const stream = new FrameStream(connection, request, headers.authorization, (hasFailed) => {
+    const stream = new FrameStream(kind, connection, request, headers.authorization, (hasFailed) => {
       this.streams.delete(stream);
       if (hasFailed) this.passedBytes = smallCallBytes; // The proxy may have a new limit.
       if (hasFailed && this.proven?.connection === connection) this.proven = undefined;
     });
     this.streams.add(stream);
-    connection.onTick = () => {
+    connection.onTick.set(this, () => {
       for (const one of this.streams) if (one.connection === connection) one.tick();
-    };
+    });
     return stream;
   }
 
@@ -110,9 +131,9 @@ export class FrameStreams {
     this.isProbing = true;
     try {
       const headers = await this.identity.headers();
-      const frame = new Frame({});
-      const { error } = await this.open(connection, headers).send(frame, encode(frame.request), true);
-      if (error !== "") throw unavailable(error);
+      const frame = this.kind.emptyFrame();
+      const response = await this.open(connection, headers).send(frame, encode(this.kind, frame.request), true);
+      if (this.kind.isLast(response)) throw unavailable("the server has ended the stream");
       this.proven = { connection, headers };
       this.probes.reset();
     } catch {
@@ -123,16 +144,16 @@ export class FrameStreams {
   }
 }
 
-interface Pending {
-  readonly requestId: number;
+interface Pending<Request, Response> {
+  readonly request: Request;
   readonly isProbe: boolean;
-  readonly resolve: (response: FrameResponse) => void;
+  readonly resolve: (response: Response) => void;
   readonly reject: (error: unknown) => void;
 }
 
-class FrameStream {
+class FrameStream<Request, Response> {
   bytesSent = 0;
-  private pending: Pending | undefined;
+  private pending: Pending<Request, Response> | undefined;
   /** Until the pending frame times out, or until the idle stream is ended. */
   private secondsLeft = idleSeconds;
   private unread: Buffer[] = [];
@@ -141,6 +162,7 @@ class FrameStream {
   private neededBytes = prefixBytes;
 
   constructor(
+    private readonly kind: FrameKind<Request, Response>,
     readonly connection: Http2Connection,
     private readonly stream: ClientHttp2Stream,
     readonly authorization: string | undefined,
@@ -148,7 +170,8 @@ class FrameStream {
     private readonly onEnd: (hasFailed: boolean) => void,
   ) {
     stream.on("response", (head) => {
-      if (head[":status"] !== 200 || head["content-type"] !== contentTypeStreamProto)
+      if (head[":status"] === 404) this.fail(missingMethod);
+      else if (head[":status"] !== 200 || head["content-type"] !== contentTypeStreamProto)
         this.fail(
           unavailable(
             `cannot open a streaming connection: the response has the HTTP status ${head[":status"]} and the content type ${head["content-type"] ?? "none"}. Check the server's URL and any proxy in between.`,
@@ -165,9 +188,9 @@ class FrameStream {
   }
 
   /** A probe does not keep the process alive. */
-  send(frame: Frame, bytes: Buffer, isProbe = false): Promise<FrameResponse> {
+  send(frame: SentFrame<Request>, bytes: Buffer, isProbe = false): Promise<Response> {
     return new Promise((resolve, reject) => {
-      this.pending = { requestId: frame.request.requestId, isProbe, resolve, reject };
+      this.pending = { request: frame.request, isProbe, resolve, reject };
       this.secondsLeft = isProbe ? probeSeconds : frame.timeoutMs / 1000;
       this.bytesSent += bytes.length;
       const { pending } = this;
@@ -217,13 +240,11 @@ class FrameStream {
   }
 
   private receive(bytes: Buffer, end: number): void {
-    const { requestId } = responseReader.read(bytes, prefixBytes, end);
-    // An earlier response that comes twice must not pass for this one. A node that does not lead responds without a number.
-    if (requestId !== this.pending?.requestId && requestId !== 0) return;
-    const response = decode(responseReader, bytes);
+    const response = this.pending && this.kind.read(bytes, prefixBytes, end, this.pending.request);
+    if (response === undefined) return;
     this.takePending()?.resolve(response);
     this.secondsLeft = idleSeconds;
-    if (response.error === "NOT_LEADER" || !this.connection.isOpen) this.end();
+    if (this.kind.isLast(response) || !this.connection.isOpen) this.end();
   }
 
   /** `isOrderly` means that the server has ended the stream itself, so it needs no reset. */
@@ -236,7 +257,7 @@ class FrameStream {
       cancelStream(this.stream);
   }
 
-  private takePending(): Pending | undefined {
+  private takePending(): Pending<Request, Response> | undefined {
     const { pending } = this;
     this.pending = undefined;
     if (pending && !pending.isProbe) this.connection.release();
@@ -245,17 +266,32 @@ class FrameStream {
 }
 
 let writer = new Writer();
-const responseReader = new LifecycleStreamResponseReader();
 
 /** Returns the same bytes as a unary call would send, which the server requires of a repeated frame. */
-function encode(request: FrameRequest): Buffer {
+function encode<Request>(kind: FrameKind<Request, unknown>, request: Request): Buffer {
   writer.pos = prefixBytes;
-  encodeLifecycleStreamRequest(writer, request);
+  kind.write(writer, request);
   const bytes = Buffer.from(writer.view());
   bytes.writeUInt32BE(bytes.length - prefixBytes, 1);
   if (writer.buf.length > 4 * streamBytesMax) writer = new Writer();
   return bytes;
 }
+
+const responseReader = new LifecycleStreamResponseReader();
+
+/** The frames with acknowledgements, fetches and new jobs. */
+export const lifecycleFrames: FrameKind<FrameRequest, FrameResponse> = {
+  method: frameMethod,
+  headers: frameHeaders,
+  emptyFrame: () => new Frame({}),
+  write: encodeLifecycleStreamRequest,
+  read(bytes, start, end, request) {
+    const { requestId } = responseReader.read(bytes, start, end);
+    // A node that does not lead responds without a number.
+    return requestId === request.requestId || requestId === 0 ? decode(responseReader, bytes) : undefined;
+  },
+  isLast: ({ error }) => error === "NOT_LEADER",
+};
 
 function decode(r: LifecycleStreamResponseReader, bytes: Buffer): FrameResponse {
   // Errors are rare, and only they have the remaining fields.

@@ -47,21 +47,41 @@ export const frameHeaders = { "x-corvo-proxy-stream": "1" };
 
 let framesMade = 0;
 
-export class Frame {
-  readonly request: FrameRequest;
-  /** A proxy can keep a connection alive whose server is gone, so each try has this time limit. */
-  readonly timeoutMs: number;
+/** A frame of any method, as a stream sees it. */
+export class SentFrame<Request> {
   isCancelled = false;
   private onCancel: (() => void) | undefined;
   /** Called if the frame's first try was a call, and has reached the server. */
   onPassed: (() => void) | undefined;
+
+  constructor(
+    readonly request: Request,
+    /** A proxy can keep a connection alive whose server is gone, so each try has this time limit. */
+    readonly timeoutMs: number,
+  ) {}
+
+  /**
+   * Replaces the function that `cancel` calls. This is a method because V8 allocates a function literal in the old generation
+   * if it is assigned directly to a property. The function would then keep the frame's payloads alive until the next full collection.
+   */
+  whenCancelled(stop: () => void): void {
+    this.onCancel = stop;
+  }
+
+  /** Stops waiting for the response. The frame may still take effect. */
+  cancel(): void {
+    this.isCancelled = true;
+    this.onCancel?.();
+  }
+}
+
+export class Frame extends SentFrame<FrameRequest> {
   private wasSent = false;
 
   constructor(content: LifecycleStreamRequestInit) {
     content.requestId = ++framesMade;
     content.retryId = newRequestId();
-    this.request = content as FrameRequest;
-    this.timeoutMs = content.waitMs ? content.waitMs + 10_000 : 30_000;
+    super(content as FrameRequest, content.waitMs ? content.waitMs + 10_000 : 30_000);
   }
 
   /**
@@ -96,20 +116,6 @@ export class Frame {
         reason: "UNAVAILABLE",
       });
     return response;
-  }
-
-  /**
-   * Replaces the function that `cancel` calls. This is a method because V8 allocates a function literal in the old generation
-   * if it is assigned directly to a property. The function would then keep the frame's payloads alive until the next full collection.
-   */
-  whenCancelled(stop: () => void): void {
-    this.onCancel = stop;
-  }
-
-  /** Stops waiting for the response. The frame may still take effect. */
-  cancel(): void {
-    this.isCancelled = true;
-    this.onCancel?.();
   }
 
   private async call(transport: Transport): Promise<FrameResponse> {

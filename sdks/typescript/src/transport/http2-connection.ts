@@ -29,8 +29,8 @@ export class Http2Connection {
   readonly handshake: Promise<boolean>;
   /** True when a call has succeeded, which shows that a server is behind whatever proxy this connection leads to. */
   hasServed = false;
-  /** Called every second, and when the connection stops taking new calls. */
-  onTick = (): void => {};
+  /** These are called every second, and when the connection stops taking new calls. */
+  readonly onTick = new Map<object, () => void>();
   private readonly session: ClientHttp2Session;
   private calls = 0;
   private wasUsed = false;
@@ -51,7 +51,7 @@ export class Http2Connection {
     socket.unref();
     // Seconds are counted by a timer, so that a blocked event loop is not taken for a silent server.
     const timer = setInterval(() => this.tick(), 1000).unref();
-    session.on("goaway", () => queueMicrotask(this.onTick));
+    session.on("goaway", () => queueMicrotask(() => this.callTickers()));
     session.on("close", () => clearInterval(timer));
     // The handshake has as long as a PING.
     this.silentSeconds = pingAfterSeconds;
@@ -93,9 +93,13 @@ export class Http2Connection {
     return stream;
   }
 
+  private callTickers(): void {
+    for (const tick of this.onTick.values()) tick();
+  }
+
   private tick(): void {
     const { session } = this;
-    this.onTick();
+    this.callTickers();
     if (!this.isOpen) return; // after a GOAWAY, Node sends no PING
     const isInUse = this.wasUsed || this.calls > 0;
     const { bytesRead } = this.socket;

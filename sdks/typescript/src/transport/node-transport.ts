@@ -3,8 +3,10 @@ import { Code, ConnectError, type Interceptor, type Transport } from "@connectrp
 import { createTransport } from "@connectrpc/connect/protocol-connect";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { explained, explainFailures, socketProblem } from "../core/foreign-errors.js";
+import { callFrames } from "./call-frame-codec.js";
+import { CallFrames } from "./call-frames.js";
 import { Endpoint, type EndpointOptions } from "./endpoint.js";
-import { FrameStreams } from "./frame-streams.js";
+import { FrameStreams, lifecycleFrames } from "./frame-streams.js";
 import type { FrameRoutes } from "./frames.js";
 import type { ProbeConnection } from "./leader-probe.js";
 import { type OpenServer, Servers } from "./servers.js";
@@ -42,11 +44,14 @@ export function openTransport(connecting: Connecting, { impatient, probeLeader }
   };
   const open: OpenServer = (url, { onSilence, onHeaders }) => {
     const endpoint = openEndpoint(url, onSilence);
-    const streams = new FrameStreams(endpoint, url, identity, onHeaders);
+    const streams = new FrameStreams(lifecycleFrames, endpoint, url, identity, onHeaders);
     const problem = (root: Error): string => socketProblem(root, endpoint.proxy, connecting.isDefaultUrl);
+    const alone = unaryCalls(endpoint, identity, (thrown) => explained(thrown, url, problem));
+    const callStreams = new FrameStreams(callFrames, endpoint, url, identity, onHeaders);
     return {
       transport: {
-        unary: unaryCalls(endpoint, identity, (thrown) => explained(thrown, url, problem)),
+        // A function may return another user's token for each call, and such calls must not share a request.
+        unary: identity.canChange ? alone : new CallFrames(alone, callStreams, onHeaders).unary,
         stream: streamCalls(url, endpoint, [identify(identity), explainFailures(url, problem)]),
       },
       sendOnStream: (frame) => streams.send(frame),

@@ -3,6 +3,7 @@
 // names it, which saves the cluster from forwarding every call.
 import type { Transport } from "@connectrpc/connect";
 import { toCorvoError } from "../core/errors.js";
+import { FramedResponse } from "./framed-call.js";
 import type { Frame, FrameResponse, FrameRoutes } from "./frames.js";
 import { proxySettingFor } from "./proxy.js";
 import { type Serves, SilenceWatch } from "./silence.js";
@@ -30,7 +31,7 @@ export type OpenServer = (
   listener: {
     /** To be called when the server does not respond, which may be after all calls have given up. */
     onSilence(error: unknown): void;
-    /** To be called with the response headers of each stream of frames. */
+    /** To be called with the response headers of each stream of frames, and of each frame of calls. */
     onHeaders(headers: Record<string, unknown>): void;
   },
 ) => Server;
@@ -68,7 +69,7 @@ export class Servers implements FrameRoutes {
       const isLongPoll =
         name.startsWith("Fetch") || name === "AwaitJobs" || (name === "StreamLifecycle" && "waitMs" in request);
       const response = await this.observe(url, this.of(url).transport.unary(...call), isLongPoll);
-      this.considerLeader(url, response.header.get(leaderHeader));
+      if (!(response instanceof FramedResponse)) this.considerLeader(url, response.header.get(leaderHeader));
       return response;
     },
     stream: async (...call) => {

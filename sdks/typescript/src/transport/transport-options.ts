@@ -12,7 +12,7 @@ export interface Credentials {
   apiKey?: string;
   /**
    * A token for the `Authorization` header, or a function that returns one before every request. With a function,
-   * concurrent enqueues and reads cannot share a request.
+   * concurrent calls cannot share a request.
    */
   bearerToken?: string | (() => string | Promise<string>);
   /**

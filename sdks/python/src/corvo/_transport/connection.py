@@ -3,11 +3,9 @@
 import time
 from collections.abc import AsyncGenerator, Callable, Iterator
 from dataclasses import dataclass, field
-from typing import cast
 
 from google.protobuf.message import Message
 
-from corvo.v1.job_pb2 import GetJobRequest
 from corvo.v1.worker_pb2 import (
     EnqueueBatchResponse,
     EnqueueResponse,
@@ -20,9 +18,9 @@ from corvo.v1.worker_pb2 import (
 from .._core.calls import fill
 from .._core.errors import CorvoError, error_of, is_temporary, unavailable
 from .._core.retry import Backoff
+from .call_frames import CallFrames
 from .endpoint import method_path
 from .http1 import Metadata
-from .job_reads import JobReads
 from .servers import Servers
 from .wire import Wire
 
@@ -53,7 +51,7 @@ class Connection:
         validate_only: Whether changes are dry runs.
         min_index: The log index that reads must include.
         features: The server's optional features, which the copies of a connection share.
-        job_reads: Combines the concurrent reads of all copies.
+        frames: Lets the concurrent short calls of all copies share requests.
     """
 
     wire: Wire
@@ -67,7 +65,7 @@ class Connection:
     validate_only: bool = False
     min_index: int = 0
     features: Features = field(default_factory=Features)
-    job_reads: JobReads = field(default_factory=JobReads)
+    frames: CallFrames = field(default_factory=CallFrames)
 
     def metadata(self) -> Metadata:
         """Returns the headers with the credentials and the SDK's name and version."""
@@ -107,11 +105,14 @@ class Connection:
         was_unknown = False
         while True:
             try:
+                metadata = self.metadata()
+                if self.servers and (lane := self.frames.lane(self.wire, request)):
+                    framed = await lane.call(self.wire, request, response, until, metadata)
+                    if framed.response is not None:
+                        return framed.response
+                    was_unknown = was_unknown or framed.may_have_run
                 left = max(0.001, until - time.monotonic())
-                if self.servers and isinstance(request, GetJobRequest) and not request.min_index:
-                    readers = self.job_reads.readers(self.wire)
-                    return cast("Response", await readers.get_job(self.wire, request, left, self.metadata()))
-                answer = await self.wire.unary(path, request, response, left, self.metadata())
+                answer = await self.wire.unary(path, request, response, left, metadata)
                 if response in _NEVER_EMPTY and not self.validate_only and not answer.ByteSize():
                     raise unavailable("the server's response is empty; a proxy may have cut it off")
                 return answer

@@ -27,11 +27,25 @@ from .sockets import DeadlineError, Socket, WaitPolicy
 lazy from .http2 import Http2  # Few programs need it.
 
 
+class ForeignResponseError(Exception):
+    """The cause of an error whose response is not in the Connect protocol, such as a proxy's error page."""
+
+    def __init__(self, status: int) -> None:
+        super().__init__(f"HTTP status {status}")
+        self.status = status
+
+
 @cache
 def method_path(message: Any) -> str:
-    """Returns the URL path of the method whose request or response has this descriptor. No two methods share one."""
+    """Returns the URL path of the method whose request or response has this descriptor."""
+    method = method_of(message)
+    return f"/{method.containing_service.full_name}/{method.name}"
+
+
+def method_of(message: Any) -> Any:
+    """Returns the descriptor of the method whose request or response has this descriptor. No two methods share one."""
     return next(
-        f"/{service.full_name}/{method.name}"
+        method
         for service in message.file.services_by_name.values()
         for method in service.methods
         if message in (method.input_type, method.output_type)
@@ -233,7 +247,9 @@ class Endpoint:
         message = f"cannot reach Corvo at {self.url}: {found}. {CHECK_ADDRESS}"
         if code := {401: "unauthenticated", 403: "permission_denied"}.get(status):
             return error_of(message, reason=code.upper(), code=code)
-        return unavailable(message)  # even a 404, which a proxy may send while its routes change
+        error = unavailable(message)  # even a 404, which a proxy may send while its routes change
+        error.__cause__ = ForeignResponseError(status)
+        return error
 
     def _connect_error(self, fields: dict[str, Any]) -> CorvoError:
         code, message = str(fields.get("code", "unknown")), str(fields.get("message") or "the call failed")

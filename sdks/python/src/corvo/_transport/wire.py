@@ -100,7 +100,7 @@ class _HttpWire:
             watch.sent(metadata)
         try:
             data, leader = await endpoint.unary(path, body, metadata, policy)
-            answer = _decode(response, data)
+            answer = decode(response, data)
             if isinstance(answer, LifecycleStreamResponse):
                 _raise_if_not_executed(answer)
         except CorvoError as error:
@@ -142,7 +142,7 @@ class _HttpWire:
         try:
             async with aclosing(endpoint.stream(path, body, metadata, policy)) as messages:
                 async for message in messages:
-                    yield _decode(response, message)
+                    yield decode(response, message)
         except CorvoError as error:
             self._servers.failed(endpoint, error)
             raise
@@ -155,7 +155,8 @@ def _long_poll_seconds(request: Message) -> float:
     return request.wait_ms / 1000 if isinstance(request, LifecycleStreamRequest) else 0.0
 
 
-def _decode[Response: Message](kind: type[Response], data: bytes) -> Response:
+def decode[Response: Message](kind: type[Response], data: bytes) -> Response:
+    """Decodes a response. An invalid one counts as an outage, because a proxy may have cut it off."""
     try:
         return kind.FromString(data)
     except DecodeError:
