@@ -62,8 +62,14 @@ const transient = new Set([
   "memory_bytes",
 ]);
 
-export const withoutTransient = (responses: object): Record<string, unknown> =>
-  JSON.parse(JSON.stringify(responses, (name, value) => (transient.has(name) ? undefined : value)));
+export function withoutTransient(responses: object): Record<string, unknown> {
+  const json = JSON.stringify(responses, function (this: object, name, value) {
+    // A webhook's version is signed with the server's key, which a restore replaces.
+    const isSigned = name === "version" && "has_secret" in this;
+    return transient.has(name) || isSigned ? undefined : value;
+  });
+  return JSON.parse(json);
+}
 
 /** Returns the responses for these paths. A path in another namespace starts with its name and a space. */
 export async function describe(server: TestServer, paths: readonly string[]): Promise<Record<string, unknown>> {
