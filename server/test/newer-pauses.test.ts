@@ -46,3 +46,22 @@ it("gives only the request that began a pause an ID to undo it with", async () =
   expect([first.pauseId, ""]).not.toContain(second.pauseId);
   expect((await queue.pauseQueue({ name: "undone" })).pauseId).toBe("");
 });
+
+it("does not speak of a newer pause of a key that has expired", async () => {
+  const post = (action: string, more: object) => server.rest.post(`limits/api/${action}`, { key: "brief", ...more });
+  const { pause_id } = (await post("pause", { duration_ms: 1000 })).json;
+  await post("pause", { duration_ms: 2000 });
+  expect((await post("resume", { pause_id })).json.reason).toBe("WRONG_STATE");
+  await server.advance(3000);
+  expect((await post("resume", { pause_id })).status).toBe(200);
+});
+
+it("counts saving a schedule as paused as a newer pause", async () => {
+  const { rest } = server;
+  const schedule = { name: "saved", cron: "@daily", job: { queue: "saved" } };
+  await rest.post("schedules", schedule);
+  await rest.post("schedules/saved/pause");
+  const { pause_id } = (await rest.get("schedules/saved")).json;
+  await rest.post("schedules", { ...schedule, paused: true });
+  expect((await rest.post("schedules/saved/resume", { pause_id })).json.reason).toBe("WRONG_STATE");
+});

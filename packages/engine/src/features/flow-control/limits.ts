@@ -97,7 +97,10 @@ export const limitCommands = [
   command(method.resumeLimitKey, (s, { name, key, pauseId }) => {
     const limit = findLimitToChange(s, name);
     if (isRefusal(limit)) return limit;
-    const refusal = noteResume(s, pausableKey(limit, key), pauseId);
+    const known = flowOf(s).keys.find(limit.serial, encodeUtf8(key));
+    // A pause that has expired leaves its ID behind, but there is nothing left to protect.
+    const isPaused = known !== none && pauseIdOfKey(flowOf(s), known) !== undefined;
+    const refusal = noteResume(s, pausableKey(limit, key), isPaused ? pauseId : "");
     return refusal ?? changeKey(s, limit, key, false, (row) => resumeKey(flowOf(s), row));
   }),
   command(method.probeLimitKey, (s, { name, key }) =>

@@ -129,6 +129,7 @@ export function replaceSchedule(s: State, schedule: ScheduleRow, request: PutSch
   const paused = request.paused ?? schedule.paused;
   const isSame =
     comparedFields.every((field) => old[field] === content[field]) && Buffer.compare(old.job, content.job) === 0;
+  if (request.paused) notePause(s, pausableSchedule(schedule));
   if (isSame && paused === schedule.paused) return false;
   const timing = ({ intervalMs, cron, timezone }: ScheduleContent) => intervalMs || `${timezone || "UTC"} ${cron}`;
   schedule.bytes = bytes;
@@ -137,7 +138,6 @@ export function replaceSchedule(s: State, schedule: ScheduleRow, request: PutSch
     planNextRun(s, schedule, content);
   } else {
     dropSlots(s, schedule);
-    if (request.paused) notePause(s, pausableSchedule(schedule));
     schedule.paused = paused;
     startTiming(s, schedule, content);
   }
