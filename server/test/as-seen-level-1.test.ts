@@ -51,6 +51,12 @@ test("pauses and counts have no ID or token, and a request that has one is rejec
   expect((await queue.getQueue({ name: "mail" })).queue).toMatchObject({ paused: true, pauseId: "" });
   expect((await queue.clearQueue({ name: "mail", validateOnly: true })).token).toBe("");
   expect((await rest.post("queues/mail/resume", { pause_id: "1" })).json.reason).toBe("UNSUPPORTED");
-  expect((await rest.post("queues/mail/clear", { token: "1-1-1-1" })).json.reason).toBe("UNSUPPORTED");
+  expect((await rest.post("queues/mail/clear", { token: "1-1-1-1-1" })).json.reason).toBe("UNSUPPORTED");
   expect((await rest.post("queues/mail/resume")).status).toBe(200);
+});
+
+test("a bulk action whose filter names no state finds its jobs", async () => {
+  await rest.add("stateless");
+  const { json } = await rest.post("jobs/bulk", { action: "delete", filter: { queue: "stateless" } });
+  expect(json).toMatchObject({ affected: 1 });
 });

@@ -155,13 +155,78 @@ test("clearing keeps a job that was retried after the count, although a counted 
   expect(await statesOf([retried])).toEqual(["pending"]);
 });
 
-test("clearing fails if a delayed job was moved in after the count, although a counted job has left", async () => {
-  const moved = await rest.add("elsewhere", { delay_ms: 3_600_000 });
-  await rest.add("entered");
+test("clearing keeps a delayed job that was moved in after the count, although a counted one has left", async () => {
+  const later = { delay_ms: 3_600_000 };
+  const [moved, left] = [await rest.add("elsewhere", later), await rest.add("entered", later)];
   const { token } = (await rest.post("queues/entered/clear", { validate_only: true })).json;
-  await run("entered", "ack");
+  await rest.delete(`jobs/${left}`);
   await rest.post(`jobs/${moved}/move`, { queue: "entered" });
-  expect((await rest.post("queues/entered/clear", { token })).json.reason).toBe("SCOPE_CHANGED");
+  expect((await rest.post("queues/entered/clear", { token })).json).toMatchObject({ deleted: 0, kept: 1 });
+});
+
+test("clearing fails if a running job was delayed after the count, although a counted job has left", async () => {
+  const [running, left] = [await rest.add("snoozed"), await rest.add("snoozed")];
+  await rest.take("snoozed");
+  const { token } = (await rest.post("queues/snoozed/clear", { validate_only: true })).json;
+  await rest.delete(`jobs/${left}`);
+  await server.rpc.worker.release({ jobId: running, delayMs: 3_600_000n });
+  expect((await rest.post("queues/snoozed/clear", { token })).json.reason).toBe("SCOPE_CHANGED");
+});
+
+test("deleting a queue fails if a job was moved in after the count, although a counted job has left", async () => {
+  const [moved, left] = [await rest.add("outside"), await rest.add("razed")];
+  const { token } = (await rest.delete("queues/razed?validate_only=true")).json;
+  await rest.delete(`jobs/${left}`);
+  await rest.post(`jobs/${moved}/move`, { queue: "razed" });
+  expect((await rest.delete(`queues/razed?token=${token}`)).json.reason).toBe("SCOPE_CHANGED");
+});
+
+test("of a move and a bulk deletion of one job at once, only one succeeds", async () => {
+  for (let round = 0; round < 10; round++) {
+    const seen = await look(await rest.add("duel"));
+    const [move, { affected = 0 }] = await Promise.all([
+      rest.post(`jobs/${seen.id}/move`, { queue: "spared", seen }),
+      bulk({ action: "delete", job_ids: [seen.id], seen: [seen] }),
+    ]);
+    expect(affected).toBe(move.status === 200 ? 0 : 1);
+  }
+});
+
+test.each(["pending", "dead"])("a deletion with seen skips a %s job that is moved before its turn", async (state) => {
+  const queue = `raced-${state}`;
+  const add = () => (state === "dead" ? finished(queue, "fail") : rest.add(queue));
+  const job_ids = [await add(), await add()];
+  const seen = await Promise.all(job_ids.map(look));
+  const { bulk_operation_id } = await bulk({ action: "delete", job_ids, seen, spread_ms: 60_000 });
+  expect((await rest.post(`jobs/${job_ids[1]}/move`, { queue: "safe", seen: seen[1] })).status).toBe(200);
+  await server.advance(60_000);
+  await expect.poll(async () => (await rest.get(`bulk/${bulk_operation_id}`)).text).toContain('"completed"');
+  expect(await rest.job(job_ids[1])).toMatchObject({ state, queue: "safe" });
+});
+
+test.each([{ state: ["pending"] }, {}])(
+  "a preview of $state skips a job that moves between its queues",
+  async ({ state }) => {
+    const tags = { preview: `of-${state}` };
+    const [moved] = [await rest.add("east", { tags }), await rest.add("west", { tags })];
+    const { token, count } = (await rest.post("jobs/bulk/preview", { action: "delete", filter: { tags, state } })).json;
+    expect(count).toBe(2);
+    await rest.post(`jobs/${moved}/move`, { queue: "west" });
+    for (const validate_only of [true, false])
+      expect(await bulk({ action: "delete", token, validate_only })).toMatchObject({ affected: 1 });
+    expect(await statesOf([moved])).toEqual(["pending"]);
+    expect(await bulk({ action: "delete", filter: { tags, state } })).toMatchObject({ affected: 1 });
+  },
+);
+
+test("the preview of a retry does not count a job whose unique key another job has taken", async () => {
+  await rest.add("keyed", { unique_key: "order-7" });
+  await run("keyed", "fail");
+  await finished("keyed", "fail");
+  await rest.add("keyed", { unique_key: "order-7" });
+  const request = { action: "retry", filter: { queue: "keyed", state: ["dead"] } };
+  expect((await rest.post("jobs/bulk/preview", request)).json).toMatchObject({ count: 2, eligible: 1 });
+  expect(await bulk(request)).toMatchObject({ affected: 1 });
 });
 
 test("of several people who move a job at once, only one does", async () => {

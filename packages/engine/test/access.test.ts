@@ -24,7 +24,7 @@ test("only these queries ignore their tenant", () => {
   const allowed = {
     "They take a job or an object that a checked lookup has returned.": `archivedIterations archivedOutput archivedSteps
       bulkBlock holdsAllow needsForce inheritsCostLimit previewRetry retryDeadlock sequencePosition stillWaits webhookDeliveries webhookDelivery
-      webhookFailingSinceMs`,
+      webhookFailingSinceMs hasLostKey`,
     "The server needs them for its own work, and shows the result to no tenant.": `allDocuments allFamilies authSecret
       auditedJobNotes quotedJobs awaitsContinuation callsToContinue keptChildren valuesToContinue
       lookupsOfEnqueue lookupsOfUndelete offerAllJobs dependenciesOfRecord schedulesAwaitingSlots serverSettings signOuts takeAuthChanges webhookPending

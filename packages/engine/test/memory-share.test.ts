@@ -124,9 +124,10 @@ test("memory is counted for the namespace in which a job is, over moves, restore
   expect(bytes).toBeGreaterThan(10_000);
   const target = { jobId: id, queue: "beta::mail" };
   expect(send(bench, undefined, Verb.MOVE, (w) => encodeMoveJobRequest(w, target)).refusal).toBeUndefined();
-  expect([bench.engine.memoryOf("acme"), bench.engine.memoryOf("beta")]).toEqual([0, bytes]);
+  const movedBytes = bytes + 16; // The job now has a document, which says when it was moved.
+  expect([bench.engine.memoryOf("acme"), bench.engine.memoryOf("beta")]).toEqual([0, movedBytes]);
   const restored = await bench.restored();
-  expect(restored.memoryOf("beta")).toBe(bytes);
+  expect(restored.memoryOf("beta")).toBe(movedBytes);
   restored.checkInvariants();
   send(bench, "beta", Verb.FETCH, (w) => encodeFetchRequest(w, { queues: ["mail"] }));
   send(bench, "beta", Verb.ACK, (w) => encodeAckRequest(w, { jobId: id }));

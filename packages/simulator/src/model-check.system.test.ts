@@ -177,7 +177,7 @@ test.each([
     const program = generate(seed, steps);
     const names = [...JSON.stringify(program).matchAll(/"queue":"(\w+)"/g)].map(([, name]) => name);
     for (let i = 9; i < program.length; i += 10) {
-      const token = [i >> 1, 10 ** 14, i % 20 === 9 ? 1000 : 1, i % 30 === 9 ? 0 : 1000].join("-");
+      const token = [i >> 1, i >> 1, 10 ** 14, i % 20 === 9 ? 1000 : 1, i % 30 === 9 ? 0 : 1000].join("-");
       program[i].specs.push({ do: "command", command: { verb: "clearQueue", name: names[i % names.length], token } });
     }
     await expect(checkProgram(program, seed, noCoverage())).resolves.not.toBeInstanceOf(Error);

@@ -49,6 +49,7 @@ type BulkRequest struct {
 	Async bool `protobuf:"varint,6,opt,name=async,proto3" json:"async,omitempty"`
 	// A token from `PreviewBulk`, which selects the jobs that the preview found. It takes precedence over `filter`. It is
 	// valid only for the action that you have previewed. If it has expired, the request fails with `SCOPE_CHANGED`.
+	// Jobs that have been moved since the preview are skipped, and counted as `wrong_state`.
 	Token string `protobuf:"bytes,100,opt,name=token,proto3" json:"token,omitempty"`
 	// The number of jobs that you expect to select. If the actual number differs, the request fails with `SCOPE_CHANGED`.
 	ExpectedCount *int64 `protobuf:"varint,101,opt,name=expected_count,json=expectedCount,proto3,oneof" json:"expected_count,omitempty"`

@@ -1439,8 +1439,8 @@ type ClearQueueRequest struct {
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
 	// Keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
 	KeepDelayed bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`
-	// The token from a dry run. Jobs that have been enqueued, have become pending or have run since then are kept. If
-	// the request would still delete more jobs than the dry run has counted, it fails with `SCOPE_CHANGED`.
+	// The token from a dry run. Jobs that have been enqueued or moved, have become pending or have run since then are
+	// kept. If the request would still delete more jobs than the dry run has counted, it fails with `SCOPE_CHANGED`.
 	Token         string `protobuf:"bytes,255,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1612,7 +1612,8 @@ type DestroyQueueRequest struct {
 	// Checks the request without executing it. You get the error that the real request would return, or else the number
 	// of jobs that it would delete.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// The token from a dry run. The request fails with `SCOPE_CHANGED` if the queue has got more jobs since then.
+	// The token from a dry run. The request fails with `SCOPE_CHANGED` if the queue has more jobs than were counted, or
+	// an unfinished job that has been enqueued or moved since then.
 	Token         string `protobuf:"bytes,255,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2769,8 +2770,8 @@ type ClearQueuesRequest struct {
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
 	// Keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
 	KeepDelayed bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`
-	// The token from a dry run. Jobs that have been enqueued, have become pending or have run since then are kept. If
-	// the request would still delete more jobs than the dry run has counted, it fails with `SCOPE_CHANGED`.
+	// The token from a dry run. Jobs that have been enqueued or moved, have become pending or have run since then are
+	// kept. If the request would still delete more jobs than the dry run has counted, it fails with `SCOPE_CHANGED`.
 	Token         string `protobuf:"bytes,255,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3182,7 +3183,7 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
 	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\x12!\n" +
 	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\x12\x98\x01\n" +
-	"\x05token\x18\xff\x01 \x01(\tB\x80\x01\x8a\xb5\x18|@\x01\x92\x01\x1c[0-9]{1,15}(-[0-9]{1,15}){3}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\xcc\x01\n" +
+	"\x05token\x18\xff\x01 \x01(\tB\x80\x01\x8a\xb5\x18|@\x01\x92\x01\x1c[0-9]{1,16}(-[0-9]{1,16}){4}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\xcc\x01\n" +
 	"\x12ClearQueueResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x12\n" +
 	"\x04kept\x18d \x01(\x05R\x04kept\x12&\n" +
@@ -3197,7 +3198,7 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x98\x01\n" +
-	"\x05token\x18\xff\x01 \x01(\tB\x80\x01\x8a\xb5\x18|@\x01\x92\x01\x1c[0-9]{1,15}(-[0-9]{1,15}){3}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\x8f\x01\n" +
+	"\x05token\x18\xff\x01 \x01(\tB\x80\x01\x8a\xb5\x18|@\x01\x92\x01\x1c[0-9]{1,16}(-[0-9]{1,16}){4}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\x8f\x01\n" +
 	"\x14DestroyQueueResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
 	"\fwould_delete\x18\xff\x01 \x01(\x05H\x00R\vwouldDelete\x88\x01\x01\x12\x1d\n" +
@@ -3285,7 +3286,7 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
 	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\x12!\n" +
 	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\x12\x98\x01\n" +
-	"\x05token\x18\xff\x01 \x01(\tB\x80\x01\x8a\xb5\x18|@\x01\x92\x01\x1c[0-9]{1,15}(-[0-9]{1,15}){3}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\xd7\x01\n" +
+	"\x05token\x18\xff\x01 \x01(\tB\x80\x01\x8a\xb5\x18|@\x01\x92\x01\x1c[0-9]{1,16}(-[0-9]{1,16}){4}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\xd7\x01\n" +
 	"\x13ClearQueuesResponse\x12 \n" +
 	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12\x1a\n" +
 	"\x04kept\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x04kept\x12&\n" +

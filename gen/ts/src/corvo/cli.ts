@@ -31,7 +31,7 @@ export const methods = {
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
     {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and their unfinished children in any queue."]},
     {"name":"keep_delayed","kind":"bool","help":["Keeps the jobs that are delayed until a later time, so that only the backlog is deleted."]},
-    {"name":"token","kind":"text","help":["The token from a dry run.","Jobs that have been enqueued, have become pending or have run since then are kept."]},
+    {"name":"token","kind":"text","help":["The token from a dry run.","Jobs that have been enqueued or moved, have become pending or have run since then are kept."]},
   ]},
   destroyQueue: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
@@ -73,7 +73,7 @@ export const methods = {
     {"name":"confirm","kind":"text","required":true,"help":["The same text as {pattern}.","It confirms that you mean to delete from every matching queue."]},
     {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and their unfinished children in any queue."]},
     {"name":"keep_delayed","kind":"bool","help":["Keeps the jobs that are delayed until a later time, so that only the backlog is deleted."]},
-    {"name":"token","kind":"text","help":["The token from a dry run.","Jobs that have been enqueued, have become pending or have run since then are kept."]},
+    {"name":"token","kind":"text","help":["The token from a dry run.","Jobs that have been enqueued or moved, have become pending or have run since then are kept."]},
   ]},
   destroyQueues: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/-/patterns/{pattern}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
@@ -551,7 +551,7 @@ export const methods = {
     {"name":"move_to_queue","kind":"text","help":["The queue to move the jobs to.","It is required for the move action."]},
     {"name":"priority","kind":"text","words":["critical","high","normal","low","3","4","5","6","7","8","9"],"help":["The new priority: critical, high, normal, or a digit from 3 to 9.","It is required for the change_priority action."]},
     {"name":"async","kind":"bool","help":["Runs the action as a background task, even if it affects only a few jobs."]},
-    {"name":"token","kind":"text","help":["A token from PreviewBulk, which selects the jobs that the preview found.","It takes precedence over {filter}.","It is valid only for the action that you have previewed."]},
+    {"name":"token","kind":"text","help":["A token from PreviewBulk, which selects the jobs that the preview found.","It takes precedence over {filter}.","It is valid only for the action that you have previewed.","Jobs that have been moved since the preview are skipped, and counted as wrong_state."]},
     {"name":"expected_count","kind":"integer","optional":true,"help":["The number of jobs that you expect to select."]},
     {"name":"unchanged","kind":"bool","help":["Skips jobs that have changed state, started or finished since the preview, so that no job runs twice by accident.","They are counted as wrong_state.","This option requires {token}.","It is always on for retry, requeue, approve and reject, and if the filter names states of which at most one is unfinished."]},
     {"name":"spread_ms","kind":"milliseconds","min":0,"max":86400000,"help":["Spreads the action evenly over this long, as a background task.","Use it to avoid a burst of retries.","By default the action runs as fast as possible."]},

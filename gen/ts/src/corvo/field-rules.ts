@@ -38,13 +38,13 @@ export const DrainQueueRequestRules = /*@__PURE__*/ (() => ({
 export const ClearQueueRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
-  token: { ...noRules, pattern: "[0-9]{1,15}(-[0-9]{1,15}){3}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
+  token: { ...noRules, pattern: "[0-9]{1,16}(-[0-9]{1,16}){4}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
 }))();
 
 export const DestroyQueueRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
-  token: { ...noRules, pattern: "[0-9]{1,15}(-[0-9]{1,15}){3}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
+  token: { ...noRules, pattern: "[0-9]{1,16}(-[0-9]{1,16}){4}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
 }))();
 
 export const SetConcurrencyRequestRules = /*@__PURE__*/ (() => ({
@@ -95,7 +95,7 @@ export const ClearQueuesRequestRules = /*@__PURE__*/ (() => ({
   pattern: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*", names: 2 },
   confirm: { ...noRules, required: true, maxLength: 255 },
   requestId: { ...noRules, maxLength: 128 },
-  token: { ...noRules, pattern: "[0-9]{1,15}(-[0-9]{1,15}){3}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
+  token: { ...noRules, pattern: "[0-9]{1,16}(-[0-9]{1,16}){4}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
 }))();
 
 export const DestroyQueuesRequestRules = /*@__PURE__*/ (() => ({

@@ -2,7 +2,7 @@
 // the command. Apply then checks that the record is still current, and otherwise returns `staleLookup`.
 
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { ArchivedJobTag } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { ArchivedJobTag, encodeJobDocument, JobDocumentTag } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { limits, type Refusal, Verb } from "@corvo/protocol";
 import type { Command } from "../core/command.js";
 import { changeDocument, DocumentEdit, type JobFacts, writeEdited } from "../core/document.js";
@@ -16,7 +16,7 @@ import { findQueueByFullName, visibleRecord } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
 import { TextKind } from "../core/tables/arena.js";
-import { replaceField } from "../core/tables/bytes.js";
+import { putFieldsExcept, replaceField } from "../core/tables/bytes.js";
 import { type FinishedState, JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
@@ -126,6 +126,15 @@ export function addRowOf(s: State, r: ArchivedJob, queue: Queue, hasValues: bool
   s.sequences.set(r.seq, row);
   attachRecords(s, row, queue.namespace, recordsIn(r));
   return row;
+}
+
+/** Moves `archivedJob` to another queue. An edit of its document would drop its artifacts, so this replaces one field. */
+export function moveFinishedJob(s: State, c: Command, target: Queue): void {
+  if (s.level < 2) return rearchive(s, c, target);
+  const document = new Writer(256);
+  putFieldsExcept(document, archivedJob.documentBytes, (tag) => tag === JobDocumentTag.movedIndex);
+  encodeJobDocument(document, { movedIndex: s.appliedIndex });
+  rearchive(s, c, target, document.view());
 }
 
 /** Writes a new record for `archivedJob`, which moves it to another queue or replaces its document. */

@@ -9,11 +9,12 @@ import {
   RetryJobRequestReader,
   RetryJobResponseTag,
 } from "@corvo/gen/corvo/v1/job_fast.js";
-import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
+import { CancelCause, SeenJobSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus, runDeferred, staleLookup } from "../core/command.js";
+import { updateFacts } from "../core/document.js";
 import { rawCommand } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
@@ -30,13 +31,14 @@ import {
   tenantOfQueue,
 } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { putJobIdField, replaceField } from "../core/tables/bytes.js";
+import { decode, putJobIdField, replaceField } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { referencesOfJob } from "../core/values.js";
 import { mayAskToCancel, requestCancellation } from "./cancellation.js";
+import { seenRefusal } from "./changed-jobs.js";
 import { damagedJobRefusal, deleteLostJob } from "./damaged-jobs.js";
 import { expiryOf, priorityName, priorityOf } from "./enqueue.js";
 import { addTombstone, announceEnd, freeJob } from "./finish.js";
@@ -44,12 +46,14 @@ import {
   archivedJob,
   archivedState,
   isFinished,
-  rearchive,
+  moveFinishedJob,
+  queueOfRecord,
   revivalRefusal,
   revive,
   voidRecord,
 } from "./finished-jobs.js";
 import { holdsOf, isHeldForReview } from "./holds.js";
+import { queryFinishedJob, queryLiveJob } from "./queried-job.js";
 import { countRun } from "./statistics.js";
 import { revokeLease } from "./stopping.js";
 import { endSuspension } from "./suspension.js";
@@ -88,9 +92,26 @@ export function findTargetJob(s: State, c: Command): TargetJob | Refusal {
   return state < 0 ? staleLookup : { id, row, state, request };
 }
 
-/** Works like `findTargetJob`, for a request with `if_state`. `done` names the action in the error, as in "held". */
-export function findExpectedJob(s: State, c: Command, done: string): TargetJob | Refusal {
+/** The reader of a request that has the field `seen`. */
+type SeenReader = RetryJobRequestReader | MoveJobRequestReader | DeleteJobRequestReader;
+
+/** Works like `findTargetJob`, but fails if the job differs from the request's `seen`. */
+function findSeenJob(s: State, c: Command, reader: SeenReader): TargetJob | Refusal {
   const job = findTargetJob(s, c);
+  if (isRefusal(job) || job.state === 0 || s.level < 2) return job;
+  const { hasSeen, seenBytes } = c.read<SeenReader>(reader);
+  if (!hasSeen) return job;
+  const current =
+    job.row < 0 ? queryFinishedJob(s, s.tenant, queueOfRecord(s), archivedJob) : queryLiveJob(s, s.tenant, job.row);
+  return seenRefusal(decode(SeenJobSchema, seenBytes), current) ?? job;
+}
+
+/**
+ * Works like `findTargetJob`, for a request with `if_state`. `done` names the action in the error, as in "held". Pass
+ * `reader` if the request also has `seen`.
+ */
+export function findExpectedJob(s: State, c: Command, done: string, reader?: SeenReader): TargetJob | Refusal {
+  const job = reader ? findSeenJob(s, c, reader) : findTargetJob(s, c);
   if (isRefusal(job) || job.state === 0) return job;
   const expected = job.request.ifState;
   if (expected.length === 0 || expected.includes(jobStateNames[job.state])) return job;
@@ -125,7 +146,7 @@ function bringForward(s: State, row: number): Queue {
  * only when its lease has ended.
  */
 function retry(s: State, c: Command): Refusal | undefined {
-  const job = findExpectedJob(s, c, "retried");
+  const job = findExpectedJob(s, c, "retried", new RetryJobRequestReader());
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
@@ -196,7 +217,7 @@ function cancel(s: State, c: Command): Refusal | undefined {
 /** Moves a job to the end of another queue. The job keeps its state, lease, times and unique key. */
 function move(s: State, c: Command): Refusal | undefined {
   const name = c.read(new MoveJobRequestReader()).queueBytes;
-  const job = queueRefusal(s, name) ?? findTargetJob(s, c);
+  const job = queueRefusal(s, name) ?? findSeenJob(s, c, new MoveJobRequestReader());
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
@@ -213,9 +234,10 @@ function move(s: State, c: Command): Refusal | undefined {
   const target = createQueue(s, name);
   if (isRefusal(target)) return target;
   if (row < 0) {
-    rearchive(s, c, target);
+    moveFinishedJob(s, c, target);
     s.events.add(EventType.moved, archivedJob.seq, archivedJob.createdMs, target, s.logTimeMs);
   } else {
+    if (s.level >= 2) updateFacts(s, row, { movedIndex: s.appliedIndex });
     const flags = s.jobs.flags(row);
     const from = leave(s, row);
     s.archive.moveValues(from, target, referencesOfJob(s, row));
@@ -259,10 +281,11 @@ function changePriority(s: State, c: Command): Refusal | undefined {
 
 /** Deletes a job in any state. */
 function deleteJob(s: State, c: Command): Refusal | undefined {
-  const job = findExpectedJob(s, c, "deleted");
+  const job = findExpectedJob(s, c, "deleted", new DeleteJobRequestReader());
   if (isRefusal(job)) {
-    const refusal =
-      job.reason === "DATA_LOST" && c.read(new DeleteJobRequestReader()).ifStateCount === 0 ? deleteLostJob(s, c) : job;
+    if (job.reason !== "DATA_LOST") return job;
+    const { ifStateCount, hasSeen } = c.read(new DeleteJobRequestReader());
+    const refusal = ifStateCount > 0 || hasSeen ? job : deleteLostJob(s, c);
     if (refusal === undefined && s.needsResponse) respondWithStatus(s.out, "deleted");
     return refusal;
   }

@@ -17,7 +17,7 @@ import { listsPerQueue, type Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import type { Tenant } from "../core/tenant.js";
 import { clear } from "./clear.js";
-import { moreThanCounted, readToken, tokenOf } from "./counted-jobs.js";
+import { isNewInQueue, moreThanCounted, readToken, tokenOf } from "./counted-jobs.js";
 import { clearActiveSuspects } from "./crash-isolation.js";
 import { addTombstone, announceEnd, freeJob } from "./finish.js";
 import { interruptWorker } from "./leases.js";
@@ -111,8 +111,7 @@ function growthRefusal(s: State, queue: Queue, token: string): Refusal | undefin
   if (counted === undefined) return undefined;
   if (queueRecord(s, s.tenant, queue).enqueued > counted.jobs) return moreThanCounted(counted);
   for (let list = 0; list < listsPerQueue; list++)
-    for (const row of rowsInList(s, queue, list))
-      if (s.jobs.seq(row) > counted.lastSeq) return moreThanCounted(counted);
+    for (const row of rowsInList(s, queue, list)) if (isNewInQueue(s, row, counted)) return moreThanCounted(counted);
   return undefined;
 }
 

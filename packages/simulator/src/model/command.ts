@@ -206,7 +206,7 @@ export interface BulkCommand {
   priority: string;
   later?: number[];
   /** If jobs that have changed are skipped: their states, and the log index and newest fence, when they were selected. */
-  selected?: { states: (JobState | undefined)[]; index: number; fence: number };
+  selected?: { states: (JobState | "any" | undefined)[]; index: number; fence: number };
   namespace?: string;
   /** If the command is part of a background task: the task's serial, the block, and the jobs' indexes in the block. */
   of?: { serial: number; block: number; places: number[] };

@@ -183,6 +183,7 @@ function move(state: State, command: CommandOf<"move">): Outcome {
   if (leavesQueue && firstWaiter(state, job, command.queue)) return deadlock;
   state.leaveLine(job);
   job.takesMerges = false;
+  job.movedIndex = state.index;
   if (leavesQueue) {
     freed(state, job);
     leaveSequence(state, job);
@@ -239,8 +240,8 @@ function clearQueue(state: State, command: CommandOf<"clearQueue">): Outcome {
 }
 
 /**
- * A token has the sequence number of the newest job, a time, and the numbers of all jobs and of the scheduled jobs that
- * a dry run has counted. The model knows only tokens whose time is in the future.
+ * A token has the sequence number of the newest job, a log index, a time, and the numbers of all jobs and of the
+ * scheduled jobs that a dry run has counted. The model knows only tokens whose time is in the future.
  */
 function clear(
   state: State,
@@ -249,9 +250,10 @@ function clear(
   status: string,
   more = {},
 ): Outcome {
-  const [lastSeq, , counted, delayed] = token ? token.split("-").map(Number) : Array(4).fill(Infinity);
+  const [lastSeq, index, , counted, delayed] = token ? token.split("-").map(Number) : Array(5).fill(Infinity);
   const waiting = names.flatMap((name) => state.jobsOf(name, "pending", "scheduled"));
-  const deleted = waiting.filter((job) => job.seq <= lastSeq && !(keepDelayed && job.state === "scheduled"));
+  const known = waiting.filter((job) => job.seq <= lastSeq && (job.movedIndex ?? 0) <= index);
+  const deleted = known.filter((job) => !(keepDelayed && job.state === "scheduled"));
   const scheduled = deleted.filter((job) => job.state === "scheduled");
   if (deleted.length > counted || scheduled.length > delayed)
     return { kind: "refused", code: "failed_precondition", reason: "SCOPE_CHANGED" };

@@ -126,6 +126,8 @@ export interface Job {
   endedServingMs?: number;
   /** The log index at which the job last finished. */
   endedIndex?: number;
+  /** The log index at which the job was last moved. */
+  movedIndex?: number;
   archivedTotals?: Totals;
   /** Whether a person approved the job although a budget held it. That lasts until the end of its next lease. */
   overruled: boolean;

@@ -143,7 +143,8 @@ function commandFrom(verb: Verb, request: Fields): object {
         ? { serial: request.task, block: request.block, places: items.map(({ at }) => at) }
         : undefined;
       const { unchangedSinceIndex: index, unchangedSinceFence: fence } = request;
-      const selected = index ? { states: items.map(({ state }) => jobStates[state - 1]), index, fence } : undefined;
+      const states = items.map(({ state }) => (state === 255 ? "any" : jobStates[state - 1]));
+      const selected = index ? { states, index, fence } : undefined;
       const jobIds = singles.map(({ jobId }) => jobId);
       return { verb, action: verbs.get(action), jobIds, queue, priority, of, ...(selected && { selected }) };
     }

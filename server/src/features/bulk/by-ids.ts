@@ -28,8 +28,8 @@ export interface Chosen {
   /** The jobs that the filter could not test, because their payloads are damaged. */
   damagedJobIds?: string[];
   /**
-   * The state that each job had when the bulk action was previewed. If this is set, the action skips jobs that have
-   * changed since the preview.
+   * The state that each job had when the bulk action was previewed, or `anyState`. If this is set, the action skips jobs
+   * that have changed since the preview.
    */
   states?: Uint8Array;
   /**

@@ -1,13 +1,12 @@
 // Validates a bulk request and selects its jobs, which are given as IDs, as the token of a preview, or as a search
 // filter.
 
-import { jobStateNames } from "@corvo/engine";
+import { anyState, jobStateNames } from "@corvo/engine";
 import type { BulkRequest } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import type { SearchFilter } from "@corvo/gen/corvo/v1/search_pb.js";
 import { bulkActions, quoted } from "@corvo/protocol";
 import { type Call, type RpcError, rejected } from "@corvo/transport";
 import { jqCondition } from "@corvo/view";
-import { ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import { readsOf } from "../../rpc/context.js";
 import {
@@ -23,7 +22,6 @@ import { type Chosen, chosenByIds } from "./by-ids.js";
 import { describeFilter } from "./describe.js";
 import { expectedStates, skipsChangedJobs } from "./expected-states.js";
 import type { Previews } from "./previews.js";
-import { statesWithinQueues } from "./queues.js";
 import type { BulkRunner } from "./runner.js";
 
 /** The maximum number of jobs in one bulk action. */
@@ -69,14 +67,13 @@ export async function choose(deps: BulkContext, call: Call, request: BulkRequest
       throw rejected("INVALID_VALUE", message, { field: "token" });
     }
     const { seqs, created: times, states, lastFence, index, filter, skipsChanged } = selection;
-    const chosen = { seqs, times, unknown: 0, filter, queues: selection.groups.map(([queue]) => queue) };
-    if (!request.unchanged && !skipsChanged) return chosen;
-    // The engine cannot tell that a job has moved since the preview.
-    const queues = new Set(chosen.queues.map((queue) => ownName(principalOf(call), queue)));
     return {
-      ...chosen,
-      states: await statesWithinQueues(readsOf(deps, call), deps.replica.archive, { seqs, times, states }, queues),
-      since: { fence: lastFence, index },
+      seqs,
+      times,
+      unknown: 0,
+      filter,
+      queues: selection.groups.map(([queue]) => queue),
+      ...asSelected(deps, states, { fence: lastFence, index }, request.unchanged || skipsChanged),
     };
   }
   if (request.filter === undefined) return { seqs: [], times: [], unknown: 0 };
@@ -94,8 +91,14 @@ export async function choose(deps: BulkContext, call: Call, request: BulkRequest
     filter: selection.filter,
     queues: selection.groups.map(([queue]) => queue),
     damagedJobIds: selection.damagedJobIds,
-    ...(selection.skipsChanged && { states: selection.states, since: { fence, index: selection.index } }),
+    ...asSelected(deps, selection.states, { fence, index: selection.index }, selection.skipsChanged),
   };
+}
+
+/** Returns the conditions for the jobs that a filter has found. A moved job is skipped even if other changes are not. */
+function asSelected(deps: BulkContext, states: Uint8Array, since: Chosen["since"], skipsChanged = false) {
+  if (skipsChanged) return { states, since };
+  return deps.replica.engine.level >= 2 ? { states: new Uint8Array(states.length).fill(anyState), since } : {};
 }
 
 /** Rejects a condition that would silently apply to no job. */

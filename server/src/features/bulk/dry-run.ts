@@ -2,7 +2,7 @@
 // job's state, its holds, whether it can run again, and whether it is a workflow whose work the action would leave in
 // place.
 
-import { JobState, type Reads } from "@corvo/engine";
+import { anyState, isMarkedSince, JobState, type Reads } from "@corvo/engine";
 import { bulkBlockJobs, bulkFits, formatJobId, isRefusal, parseJobId } from "@corvo/protocol";
 import type { FinishedJobs } from "@corvo/replica";
 import { type Call, Turn } from "@corvo/transport";
@@ -42,8 +42,9 @@ function allows(reads: Reads, { action, force }: Action, seq: number, state: num
   return force || (action !== "cancel" && action !== "delete") || !reads.needsForce(seq, action);
 }
 
-/** Reports whether a job can never continue, for example because it has rolled back or a new job has replaced it. */
+/** Reports whether a job cannot continue, for example because it has rolled back or another job has its unique key. */
 function cannotRunAgain(reads: Reads, id: string, archived?: Uint8Array): boolean {
+  if (archived && reads.hasLostKey(archived)) return true;
   const options = { asNew: false, fromStep: "" };
   const preview = archived ? reads.previewRetry(archived, options) : reads.previewLiveRetry(parseJobId(id)!, options);
   return preview !== undefined && isRefusal(preview);
@@ -80,14 +81,16 @@ export async function countEligible(
 }
 
 export async function countDryRun(call: Call, reads: Reads, archive: FinishedJobs, action: Action, chosen: Chosen) {
-  const { seqs, states, unknown } = chosen;
+  const { seqs, states, since, unknown } = chosen;
   const isEligible = eligibility(reads, action);
   let found = 0;
   let affected = 0;
-  await eachJob(call, reads, archive, chosen, ({ id, state }, i, archived) => {
+  await eachJob(call, reads, archive, chosen, ({ id, state, document }, i, archived) => {
     found++;
     if (actionsThatRerun.includes(action.action) && cannotRunAgain(reads, id, archived)) return;
-    if (isEligible(seqs[i], state) && (states === undefined || states[i] === state)) affected++;
+    if (since !== undefined && isMarkedSince(reads, document.movedIndex, since.index)) return;
+    const expected = states?.[i] ?? anyState;
+    if (isEligible(seqs[i], state) && (expected === anyState || expected === state)) affected++;
   });
   const skipped = Object.entries({ not_found: unknown + seqs.length - found, wrong_state: found - affected });
   return {

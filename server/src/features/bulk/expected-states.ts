@@ -1,11 +1,10 @@
 // Decides in which state each job of a bulk action must still be when its turn comes. The engine skips a job that is in
-// another state, or that has run or got a new hold since it was selected.
+// another state, or that has been moved, has run or has got a new hold since it was selected.
 
-import { JobState, jobStateNames, type QueriedJob, type Reads } from "@corvo/engine";
+import { JobState, jobStateNames, type QueriedJob, type Reads, seenRefusal } from "@corvo/engine";
 import type { BulkRequest } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import type { FinishedJobs } from "@corvo/replica";
 import type { Call } from "@corvo/transport";
-import { changeSince } from "../../rpc/seen-jobs.js";
 import type { Chosen } from "./by-ids.js";
 import { eachJob } from "./each-job.js";
 
@@ -38,7 +37,7 @@ export async function expectedStates(
   const seenById = new Map(seen.map((job) => [job.id, job]));
   const isMeant = (job: QueriedJob): boolean => {
     const before = seenById.get(job.id);
-    if (before !== undefined && changeSince(before, job) !== undefined) return false;
+    if (before !== undefined && seenRefusal(before, job) !== undefined) return false;
     if (ifState.length > 0) return ifState.includes(jobStateNames[job.state]);
     return action !== "retry" || job.state !== JobState.completed;
   };

@@ -490,7 +490,7 @@ type BulkBlock struct {
 	Count uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	// One byte per job: 0 not processed, 1 done, 2 not found, 3 wrong state, 4 refused for another reason.
 	Outcomes []byte `protobuf:"bytes,4,opt,name=outcomes,proto3" json:"outcomes,omitempty"`
-	// One byte per job: the state in which the preview found it. Only with `unchanged_since_index`.
+	// One byte per job: the state in which the preview found it. See `BulkItem.state`.
 	States        []byte `protobuf:"bytes,5,opt,name=states,proto3" json:"states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -689,7 +689,8 @@ type BulkItem struct {
 	Flags uint32 `protobuf:"varint,2,opt,name=flags,proto3" json:"flags,omitempty"`
 	// Body of the command, as for a single job.
 	Body []byte `protobuf:"bytes,3,opt,name=body,proto3" json:"body,omitempty"`
-	// Expected state. Only with `unchanged_since_index`.
+	// Expected state. Only with `unchanged_since_index`. From engine level 2, 255 means that the job is skipped only if
+	// it has been moved.
 	State         uint32 `protobuf:"varint,4,opt,name=state,proto3" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -79,6 +79,7 @@ export type BulkRequest = Message<"corvo.v1.BulkRequest"> & {
   /**
    * A token from `PreviewBulk`, which selects the jobs that the preview found. It takes precedence over `filter`. It is
    * valid only for the action that you have previewed. If it has expired, the request fails with `SCOPE_CHANGED`.
+   * Jobs that have been moved since the preview are skipped, and counted as `wrong_state`.
    *
    * @generated from field: string token = 100;
    */

@@ -35,6 +35,7 @@ import { defineTable, type RowIn } from "../../core/table.js";
 import { decode, noBytes, numericKey } from "../../core/tables/bytes.js";
 import { serverTenant, type Tenant, tenantOfCaller, writtenNameFor } from "../../core/tenant.js";
 import { mayAskToCancel } from "../../lifecycle/cancellation.js";
+import { isMarkedSince } from "../../lifecycle/changed-jobs.js";
 import { holdsOf, rulesOf } from "../../lifecycle/holds.js";
 import { findTargetJob } from "../../lifecycle/job-commands.js";
 import { rememberedAnswer } from "../../lifecycle/request-ids.js";
@@ -109,19 +110,24 @@ export interface Since {
   index: number;
 }
 
+/** The expected state of a job that is skipped only if it has been moved. Engine level 1 would always skip it. */
+export const anyState = 255;
+
 /**
- * Reports whether a command's job has changed since a preview found it in the state `expected`. A job that has started,
- * has finished or has got another hold in the meantime counts as changed.
+ * Reports whether a command's job has changed since a preview found it in the state `expected`. A job that has been
+ * moved, has started, has finished or has got another hold in the meantime counts as changed.
  */
 function hasChanged(s: State, c: Command, expected: number, { fence, index }: Since): boolean {
   if (index === 0) return false;
   const job = findTargetJob(s, c);
   if (isRefusal(job) || job.state === 0) return false; // The command itself reports the error.
   const { row, state } = job;
-  if (row < 0) return state !== expected || readArchivedJob(c.record).endedIndex > index;
-  // A restored job can have an index from another log, which is ahead of this one.
-  const { holdsIndex } = s.job(row).document;
-  return state !== expected || s.jobs.fence(row) > fence || (holdsIndex > index && holdsIndex <= s.appliedIndex);
+  const record = row < 0 ? readArchivedJob(c.record) : undefined;
+  const { movedIndex, holdsIndex } = (record ?? s.job(row)).document;
+  if (isMarkedSince(s, movedIndex, index)) return true;
+  if (expected === anyState && s.level >= 2) return false;
+  if (state !== expected) return true;
+  return record ? record.endedIndex > index : s.jobs.fence(row) > fence || isMarkedSince(s, holdsIndex, index);
 }
 
 /** A forced deletion takes a workflow's children with it, so it can find that it has deleted one of its jobs already. */

@@ -11,7 +11,7 @@ import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { defineFeature, internalCommand, jobFlag } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
-import type { ArchivedJob } from "../../core/job-view.js";
+import { type ArchivedJob, readArchivedJob } from "../../core/job-view.js";
 import { findQueueByFullName, findQueueNamed, isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8 } from "../../core/tables/bytes.js";
@@ -44,6 +44,12 @@ export const uniqueKeys = defineFeature({
   jobFlags: [holdsKey, hasIdempotencyKey, hasKeyInQueue],
   commands: [internalCommand(Verb.FORGET_KEYS, ForgetKeysCommandSchema, forgetKeys)],
   queries: {
+    /** Reports whether a finished job cannot be retried, because another job has its key. The caller must have checked its access. */
+    hasLostKey(s, _tenant, archived: Uint8Array): boolean {
+      const job = readArchivedJob(archived);
+      const queue = findQueueByFullName(s, job.queueBytes);
+      return queue !== undefined && admitRetry(s, job, job.request, "retried", queue) !== undefined;
+    },
     /**
      * Returns the ID of the job that holds a key or has held it last, or an empty string. Look the job up before you show
      * the ID, because it may be gone, or may have moved to a queue that the tenant cannot access.
@@ -86,14 +92,7 @@ export const uniqueKeys = defineFeature({
       s.jobs.clearFlag(row, holdsKey);
     },
     jobRemoved: releaseUniqueKey,
-    admitRetry(s, job, r, action, current) {
-      const queue = originalQueue(s, job, r);
-      const holder = queue && holderOfKey(s, queue, r.uniqueKeyBytes);
-      if (holder === undefined || holder.seq === job.seq) return takenKeyRefusal(s, job, r, action, current);
-      const [id, holderId] = [job, holder].map(({ createdMs, seq }) => formatJobId(createdMs, seq));
-      const message = `Job "${id}" cannot be ${action}, because job "${holderId}" now holds its unique key ${quoted(r.uniqueKey)}. Wait until the key is released, or delete that job.`;
-      return refuse("ALREADY_EXISTS", message);
-    },
+    admitRetry,
     revived(s, row, r, job, current) {
       retakeIdempotencyKey(s, row, r, job, current);
       const queue = findQueueNamed(s, s.tenant, r.queueBytes);
@@ -135,6 +134,15 @@ export const uniqueKeys = defineFeature({
     },
   },
 });
+
+function admitRetry(s: State, job: ArchivedJob, r: EnqueueRequestReader, action: string, current: Queue) {
+  const queue = originalQueue(s, job, r);
+  const holder = queue && holderOfKey(s, queue, r.uniqueKeyBytes);
+  if (holder === undefined || holder.seq === job.seq) return takenKeyRefusal(s, job, r, action, current);
+  const [id, holderId] = [job, holder].map(({ createdMs, seq }) => formatJobId(createdMs, seq));
+  const message = `Job "${id}" cannot be ${action}, because job "${holderId}" now holds its unique key ${quoted(r.uniqueKey)}. Wait until the key is released, or delete that job.`;
+  return refuse("ALREADY_EXISTS", message);
+}
 
 function lockOfUniqueKey(s: State, tenant: Tenant, key: { queue: string; uniqueKey: string }): number {
   const queue = findQueueNamed(s, tenant, key.queue);

@@ -345,7 +345,7 @@ export type BulkBlock = Message<"corvo.internal.v1.BulkBlock"> & {
   outcomes: Uint8Array;
 
   /**
-   * One byte per job: the state in which the preview found it. Only with `unchanged_since_index`.
+   * One byte per job: the state in which the preview found it. See `BulkItem.state`.
    *
    * @generated from field: bytes states = 5;
    */
@@ -465,7 +465,8 @@ export type BulkItem = Message<"corvo.internal.v1.BulkItem"> & {
   body: Uint8Array;
 
   /**
-   * Expected state. Only with `unchanged_since_index`.
+   * Expected state. Only with `unchanged_since_index`. From engine level 2, 255 means that the job is skipped only if
+   * it has been moved.
    *
    * @generated from field: uint32 state = 4;
    */

@@ -84,6 +84,9 @@ export class JobDocumentReader extends Reader {
   retriedAsStart = 0;
   retriedAsEnd = 0;
   jobsCommitted = -0;
+  movedIndex = -0;
+  movedIndexLo = -0;
+  movedIndexHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -156,6 +159,9 @@ export class JobDocumentReader extends Reader {
     this.retriedAsStart = 0;
     this.retriedAsEnd = 0;
     this.jobsCommitted = 0;
+    this.movedIndex = 0;
+    this.movedIndexLo = 0;
+    this.movedIndexHi = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -862,6 +868,25 @@ export class JobDocumentReader extends Reader {
           this.undoingResultJsonEnd = pos += n;
           break;
         }
+        case 306: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1048576) !== 0) this.hasUnknown = true;
+          seen |= 1048576;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.movedIndex = this.movedIndexLo = short >> 2;
+            this.movedIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.movedIndex = this.hi * 4294967296 + this.lo;
+            this.movedIndexLo = this.lo;
+            this.movedIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -972,6 +997,7 @@ export const JobDocumentTag = {
   undoingResultJson: 2018,
   retriedAs: 682,
   jobsCommitted: 688,
+  movedIndex: 2448,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -1016,6 +1042,7 @@ export interface JobDocumentInit {
   undoingResultJson?: string | Uint8Array;
   retriedAs?: string | Uint8Array;
   jobsCommitted?: number;
+  movedIndex?: number | bigint;
 }
 
 let failuresOfJobDocument = 0;
@@ -1067,6 +1094,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.retriedAs !== undefined && init.retriedAs.length > 0) putStringOrBytes(w, 682, init.retriedAs);
   if (init.jobsCommitted !== undefined && init.jobsCommitted !== 0) putUint32(w, 688, init.jobsCommitted);
   if (init.undoingResultJson !== undefined && init.undoingResultJson.length > 0) putStringOrBytes(w, 2018, init.undoingResultJson);
+  if (init.movedIndex !== undefined && init.movedIndex != 0) putInt64OrBigInt(w, 2448, init.movedIndex);
 }
 
 /** Reads corvo.internal.v1.StepFacts. */
