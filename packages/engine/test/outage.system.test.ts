@@ -132,6 +132,43 @@ test("one worker makes five calls before the key trips", () => {
   expect([pool.calls.length, pool.stateOf("acme")]).toEqual([5, LimitKeyState.TRIPPED]);
 });
 
+/** Returns a pool whose provider has been down for three minutes. */
+function inOutage(jobs: number, slots: number): Pool {
+  const pool = new Pool(slots);
+  pool.fails = () => true;
+  pool.add(jobs, (n) => jobOf("acme", n));
+  pool.start();
+  pool.runFor(3 * minuteMs);
+  return pool;
+}
+
+test.each([
+  { jobs: 20, slots: 20, outagesAfter: [1] },
+  { jobs: 20, slots: 20, outagesAfter: [2, 4, 6] },
+  { jobs: 300, slots: 100, outagesAfter: [225] },
+])("none of $jobs jobs dies if the provider is down again after $outagesAfter of them", async (flaps) => {
+  const pool = inOutage(flaps.jobs, flaps.slots);
+  for (const completed of flaps.outagesAfter) {
+    pool.fails = () => pool.completed.length >= completed;
+    pool.runFor(3 * minuteMs);
+    pool.engine = await pool.restored();
+  }
+  pool.fails = () => false;
+  pool.runFor(120 * minuteMs);
+  expect([pool.dead.length, pool.completed.length]).toEqual([0, flaps.jobs]);
+  expect(pool.read(limits.listLimitKeys, { name: "crm" }).keys).toEqual([]);
+  pool.engine.checkInvariants();
+});
+
+test("a key stays tripped while its jobs wait for hours without a worker", () => {
+  const pool = inOutage(20, 20);
+  pool.nowMs += 120 * minuteMs;
+  pool.start();
+  pool.runFor(5 * minuteMs);
+  expect(pool.dead).toHaveLength(0);
+  expect(pool.stateOf("acme")).toBe(LimitKeyState.TRIPPED);
+});
+
 const badJobs: [string, (n: number) => boolean, priority: string][] = [
   ["one job in five", (n) => n % 5 === 0, ""],
   ["the first ten jobs", (n) => n < 10, ""],

@@ -1566,7 +1566,8 @@ type LimitOptions struct {
 	Breaker bool
 
 	// BreakerFailures is how many jobs of a key must fail in a row to trip the circuit breaker. Only the first
-	// failure of each job or step counts. The default is 5. The largest allowed value is 1,000,000.
+	// failure of each job or step counts, except after an outage, once a job that had failed has succeeded. The
+	// default is 5. The largest allowed value is 1,000,000.
 	BreakerFailures int
 
 	// BreakerGiveUp is how long a key can stay tripped before its failures use attempts again. The default is a
@@ -4085,10 +4086,10 @@ type LimitOverride struct {
 }
 
 // BreakerStatus is the circuit breaker's view of a key whose jobs have failed recently. Corvo forgets it after
-// an hour in which the key has had no failure and no probe.
+// an hour in which the key has had no failure and no probe, unless jobs are waiting for the key.
 type BreakerStatus struct {
-	// Failures is how many jobs have failed for their first time since the key's latest success. The count stops
-	// when the key trips.
+	// Failures is how many failures have counted since the key's latest success. The count stops when the key
+	// trips.
 	Failures int
 
 	// TrippedAt is when the key tripped, if it is tripped now.

@@ -479,10 +479,10 @@ func (x *LimitKey) GetPauseId() string {
 }
 
 // The circuit breaker's view of a key whose jobs have failed recently. Corvo forgets it after an hour in which the key
-// has had no failure and no probe.
+// has had no failure and no probe, unless jobs are waiting for the key.
 type BreakerStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many jobs have failed for their first time since the key's latest success. The count stops when the key trips.
+	// How many failures have counted since the key's latest success. The count stops when the key trips.
 	Failures uint32 `protobuf:"varint,1,opt,name=failures,proto3" json:"failures,omitempty"`
 	// When the key tripped, if it is tripped now.
 	TrippedAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=tripped_at,json=trippedAt,proto3" json:"tripped_at,omitempty"`
@@ -762,7 +762,7 @@ type PutLimitRequest struct {
 	// seconds. When a probe succeeds, the others start gradually.
 	Breaker bool `protobuf:"varint,8,opt,name=breaker,proto3" json:"breaker,omitempty"`
 	// How many jobs of a key must fail in a row to trip the circuit breaker. Only the first failure of each job or step
-	// counts. The default is 5.
+	// counts, except after an outage, once a job that had failed has succeeded. The default is 5.
 	BreakerFailures uint32 `protobuf:"varint,9,opt,name=breaker_failures,json=breakerFailures,proto3" json:"breaker_failures,omitempty"`
 	// How long a key can stay tripped before its failures use attempts again, in milliseconds. The default is a day.
 	BreakerGiveUpMs int64 `protobuf:"varint,10,opt,name=breaker_give_up_ms,json=breakerGiveUpMs,proto3" json:"breaker_give_up_ms,omitempty"`

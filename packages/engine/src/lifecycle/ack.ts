@@ -147,7 +147,7 @@ export function acknowledge(s: State, row: number, r: AckFields, flags: number):
   }
   if (r.hasResultError && !s.jobs.hasFlag(row, cancellingFlag))
     updateFacts(s, row, { resultError: truncateText(r.resultErrorBytes, noteBytesMax) });
-  s.queueOfJob(row).scheduler?.succeeded(row);
+  s.queueOfJob(row).scheduler?.succeeded(row, s.jobs.failedMs(row) !== 0);
   const change = documentEdit(r, flags);
   if (mask !== 0) {
     hooks.recordAck.each(mask, s, row, r, change);

@@ -6,8 +6,10 @@ import type { Job, State } from "./state.js";
 const hourMs = 3_600_000;
 
 export interface Breaker {
-  /** The first failures since the latest success. */
+  /** The failures that have counted since the latest success. */
   failures: number;
+  /** Set after an outage. It says whether a job that had failed has succeeded since, so that all failures count. */
+  countsRetries?: boolean;
   outage?: Outage;
   /** The concurrency of a recovering key. */
   recoveryUnits?: number;
@@ -47,7 +49,7 @@ export function countFailure(state: State, job: Job, error: string): boolean {
   for (const { key } of guardedUses(state, job)) {
     const { breakerFailures, breakerGiveUpMs } = optionsOf(key.limit);
     const outage = key.breaker?.outage;
-    if (!outage && job.failedMs !== undefined) continue;
+    if (!outage && job.failedMs !== undefined && !key.breaker?.countsRetries) continue;
     key.breaker ??= { failures: 0, forgetServingMs: 0 };
     key.breaker.forgetServingMs = state.servingMs + hourMs;
     if (outage) {
@@ -57,6 +59,7 @@ export function countFailure(state: State, job: Job, error: string): boolean {
       const { nowMs, fences: fence } = state;
       key.breaker.outage = { sinceMs: nowMs, error, fence, probes: 0, probeMs: nowMs + 5_000, fenceMax: 0, aside: [] };
       key.breaker.recoveryUnits = undefined;
+      key.breaker.countsRetries = false;
     }
   }
   return isExcused;
@@ -69,11 +72,13 @@ export function countSuccess(state: State, job: Job): void {
     if (!breaker || (breaker.outage && job.fence <= breaker.outage.fence)) continue;
     const before = breaker.outage ? unitsUsed(state, key) : breaker.recoveryUnits;
     const hasBacklog = pendingOf(state, key) > 0 || state.nowMs <= (breaker.asideUntilMs ?? 0);
-    const recoveryUnits = (before ?? Infinity) + cost;
-    const isRecovering = hasBacklog && recoveryUnits < fullConcurrency(key);
-    const forgetServingMs = state.servingMs + hourMs;
+    const units = (before ?? Infinity) + cost;
+    const recoveryUnits = hasBacklog && units < fullConcurrency(key) ? units : undefined;
+    const isKept = breaker.countsRetries !== undefined;
+    const countsRetries = breaker.countsRetries || job.failedMs !== undefined;
+    const forgetServingMs = before === undefined ? breaker.forgetServingMs : state.servingMs + hourMs;
     const { asideUntilMs } = breaker;
-    key.breaker = isRecovering ? { failures: 0, recoveryUnits, asideUntilMs, forgetServingMs } : undefined;
+    key.breaker = isKept ? { failures: 0, countsRetries, recoveryUnits, asideUntilMs, forgetServingMs } : undefined;
   }
 }
 
@@ -107,7 +112,16 @@ export function stepAside(state: State, job: Job): boolean {
   return false;
 }
 
-/** Returns when each breaker is forgotten, in log time. */
+/** Forgets the breakers that have had no news for an hour, unless jobs wait for their keys. */
+export function forgetBreakers(state: State): void {
+  for (const { key, atMs } of forgettings(state)) {
+    if (atMs > state.nowMs) continue;
+    if (pendingOf(state, key) > 0) key.breaker!.forgetServingMs = state.servingMs + hourMs;
+    else key.breaker = undefined;
+  }
+}
+
+/** Returns when each breaker may be forgotten, in log time. */
 export function forgettings(state: State): { key: Key; atMs: number }[] {
   return allKeys(state).flatMap((key) =>
     key.breaker ? { key, atMs: key.breaker.forgetServingMs + state.pausedMs } : [],
@@ -122,7 +136,7 @@ export function shiftBreaker({ breaker }: Key, ms: number): void {
 }
 
 export function breakerRecord({ breaker, limit }: Key) {
-  if (!breaker) return undefined;
+  if (!breaker?.failures && !breaker?.recoveryUnits) return undefined;
   const { failures, outage, recoveryUnits = 0 } = breaker;
   return {
     failures,

@@ -1,6 +1,6 @@
 // What the passing of time does in the model.
 
-import { forgettings } from "./breakers.js";
+import { forgetBreakers, forgettings } from "./breakers.js";
 import { budgetDue, foldBuckets, nextFoldMs, releaseDue } from "./budgets.js";
 import { bulkTaskDueMs, forgetBulkTask } from "./bulk.js";
 import type { Outcome } from "./command.js";
@@ -66,7 +66,7 @@ function promote(state: State, job: Job): void {
  */
 function tickOthers(state: State): void {
   foldBuckets(state);
-  for (const { key, atMs } of forgettings(state)) if (atMs <= state.nowMs) key.breaker = undefined;
+  forgetBreakers(state);
   if (state.swept.every((job) => groupOf(job) === undefined)) state.groupsDestroyedMs = undefined;
   for (;;) {
     const [next] = [stopTimers(state), moments(state)].flatMap((timers) =>

@@ -2370,13 +2370,10 @@ export interface LimitOverride {
 
 /**
  * The circuit breaker's view of a key whose jobs have failed recently. Corvo forgets it after an hour in which
- * the key has had no failure and no probe.
+ * the key has had no failure and no probe, unless jobs are waiting for the key.
  */
 export interface BreakerStatus {
-  /**
-   * How many jobs have failed for their first time since the key's latest success. The count stops when the key
-   * trips.
-   */
+  /** How many failures have counted since the key's latest success. The count stops when the key trips. */
   failures: number;
   /** When the key tripped, if it is tripped now. */
   trippedAt: Date | undefined;
@@ -3551,7 +3548,8 @@ export interface LimitOptions extends ChangeOptions {
   breaker?: boolean;
   /**
    * How many jobs of a key must fail in a row to trip the circuit breaker. Only the first failure of each job or
-   * step counts. The default is 5. The largest allowed value is 1,000,000.
+   * step counts, except after an outage, once a job that had failed has succeeded. The default is 5. The largest
+   * allowed value is 1,000,000.
    */
   breakerFailures?: number;
   /**

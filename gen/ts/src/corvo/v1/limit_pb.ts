@@ -291,13 +291,13 @@ export const LimitKeySchema: GenMessage<LimitKey> = /*@__PURE__*/
 
 /**
  * The circuit breaker's view of a key whose jobs have failed recently. Corvo forgets it after an hour in which the key
- * has had no failure and no probe.
+ * has had no failure and no probe, unless jobs are waiting for the key.
  *
  * @generated from message corvo.v1.BreakerStatus
  */
 export type BreakerStatus = Message<"corvo.v1.BreakerStatus"> & {
   /**
-   * How many jobs have failed for their first time since the key's latest success. The count stops when the key trips.
+   * How many failures have counted since the key's latest success. The count stops when the key trips.
    *
    * @generated from field: uint32 failures = 1;
    */
@@ -528,7 +528,7 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
 
   /**
    * How many jobs of a key must fail in a row to trip the circuit breaker. Only the first failure of each job or step
-   * counts. The default is 5.
+   * counts, except after an outage, once a job that had failed has succeeded. The default is 5.
    *
    * @generated from field: uint32 breaker_failures = 9;
    */

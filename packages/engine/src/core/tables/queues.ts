@@ -65,7 +65,7 @@ export interface QueueScheduler extends QueueGate {
   /** Returns a number that is higher for the later jobs of `schedulerList`. */
   arrivalOf(row: number): number;
   /** An active job is about to complete, or one of its steps that had failed. */
-  succeeded(row: number): void;
+  succeeded(row: number, hadFailed: boolean): void;
   /** An active job or one of its steps is about to fail. Returns true if an outage excuses the failure. */
   failed(row: number, error: Uint8Array, isFirstFailure: boolean): boolean;
 }

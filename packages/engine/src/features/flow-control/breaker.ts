@@ -1,11 +1,12 @@
 // The circuit breaker of a limit, which keeps an outage from using up the attempts of a key's jobs.
 //
-// - A key trips when several jobs have failed for their first time, without a success between them. Later failures of a
-//   job do not count, so a few bad jobs trip a key only once.
+// - A key trips after several failures without a success between them. Only the first failure of a job counts, because a job
+//   that fails again may be bad. Once a job that had failed succeeds after a trip, the provider was to blame, so all failures
+//   count until the key trips again or is forgotten.
 // - A tripped key is closed, except for one probe after each pause (`probes.ts`), and its failures use no attempts.
 // - A successful probe starts the recovery, in which each success makes room for one more job.
 //
-// A healthy key has no row in `breakerTable`, and while no key has one, a job that succeeds costs nothing here.
+// A key that has not failed lately has no row in `breakerTable`, and while no key has one, a job that succeeds costs nothing here.
 
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import type { State } from "../../core/state.js";
@@ -15,12 +16,12 @@ import { ensure } from "../../core/tables/invariant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { none } from "./columns.js";
 import { fullCapacityOf, refreshKey, removeBreaker } from "./keys.js";
-import { type FlowState, flowOf, type Limit } from "./state.js";
+import type { FlowState, Limit } from "./state.js";
 import { type Breaker, breakerTable } from "./tables.js";
 
 const firstPauseMs = 5_000;
 const pauseMsMax = 60_000;
-/** A key is forgotten when it has had no news for this long, so that the keys of former customers take no memory. */
+/** A key is forgotten when it has had no news for this long and no job waits, so that the keys of former customers take no memory. */
 const forgetAfterMs = 3_600_000;
 const errorBytesMax = 300;
 
@@ -41,13 +42,14 @@ export function countFailure(flow: FlowState, row: number, use: GuardedUse, erro
     noteOutage(s, known, error);
     return s.logTimeMs < known.trippedMs + options.giveUpMs;
   }
-  if (!isFirst) return false;
+  if (!isFirst && !known?.countsRetries) return false;
   const breaker = known ?? breakerTable.add(s, limit.namespace, keys.name(key));
   breaker.limit = limit.serial;
   limit.breakers.set(key, breaker);
   remember(s, breaker);
   if (++breaker.failures >= options.failures) {
     breaker.isTripped = true;
+    breaker.countsRetries = false;
     breaker.trippedMs = s.logTimeMs;
     breaker.trippedFence = s.lastFence;
     breaker.recoveryUnits = 0;
@@ -73,13 +75,14 @@ export function startPause(s: State, breaker: Breaker): void {
   remember(s, breaker);
 }
 
-function remember(s: State, breaker: Breaker): void {
+export function remember(s: State, breaker: Breaker): void {
   breaker.dueMs = s.servingMs + forgetAfterMs;
 }
 
 /** Counts a success for one key of a running job. `pending` is the number of the key's pending jobs. */
-export function countSuccess(flow: FlowState, row: number, { limit, key, cost }: GuardedUse, pending: number): void {
+export function countSuccess(flow: FlowState, row: number, use: GuardedUse, pending: number, hadFailed: boolean): void {
   const { s, keys } = flow;
+  const { limit, key, cost } = use;
   const breaker = limit.breakerOf(key)!;
   // The handler of a cancelled job may have done nothing.
   if (s.jobs.hasFlag(row, cancellingFlag)) return;
@@ -96,10 +99,12 @@ export function countSuccess(flow: FlowState, row: number, { limit, key, cost }:
   }
   const units = breaker.recoveryUnits + cost;
   const hasBacklog = pending > 0 || s.logTimeMs <= breaker.asideUntilMs;
-  if (breaker.recoveryUnits > 0 && hasBacklog && units < (fullCapacityOf(flow, key).concurrency || Infinity)) {
+  if (breaker.trippedFence !== 0) {
+    const isBelowLimit = units < (fullCapacityOf(flow, key).concurrency || Infinity);
+    if (breaker.recoveryUnits > 0) remember(s, breaker);
     breaker.failures = 0;
-    breaker.recoveryUnits = units;
-    remember(s, breaker);
+    breaker.recoveryUnits = breaker.recoveryUnits > 0 && hasBacklog && isBelowLimit ? units : 0;
+    breaker.countsRetries ||= hadFailed;
   } else removeBreaker(limit, key);
   refreshKey(flow, key);
 }
@@ -108,8 +113,9 @@ export function countSuccess(flow: FlowState, row: number, { limit, key, cost }:
 export function describeBreaker(limit: Limit, key: number) {
   const breaker = limit.breakerOf(key);
   if (breaker === undefined || limit.breakerOptions === undefined) return undefined;
-  const { failures, probes, trippedMs } = breaker;
-  if (!breaker.isTripped) return { failures, recoveryUnits: BigInt(breaker.recoveryUnits) };
+  const { failures, probes, trippedMs, recoveryUnits } = breaker;
+  if (failures === 0 && recoveryUnits === 0) return undefined;
+  if (!breaker.isTripped) return { failures, recoveryUnits: BigInt(recoveryUnits) };
   return {
     failures,
     probes,
@@ -120,15 +126,8 @@ export function describeBreaker(limit: Limit, key: number) {
   };
 }
 
-function keyOfBreaker({ keys }: FlowState, breaker: Breaker): number {
+export function keyOfBreaker({ keys }: FlowState, breaker: Breaker): number {
   return keys.find(breaker.limit, encodeUtf8(breaker.key));
-}
-
-export function forgetBreaker(s: State, breaker: Breaker): void {
-  const flow = flowOf(s);
-  const key = keyOfBreaker(flow, breaker);
-  removeBreaker(flow.limitOf(key), key);
-  refreshKey(flow, key);
 }
 
 /** Connects the breakers to their keys after a restore. */

@@ -8,7 +8,7 @@ import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { defineFeature, onTimer } from "../../core/feature.js";
 import { schedulerFlag } from "../../core/tables/queues.js";
-import { forgetBreaker, shiftBreakerTimes } from "./breaker.js";
+import { shiftBreakerTimes } from "./breaker.js";
 import { explainJob, explainPosition, explainQueue } from "./explain.js";
 import {
   forgetGroupsOf,
@@ -32,7 +32,7 @@ import {
   removeTicket,
 } from "./jobs.js";
 import { applyChanges, fireKeyTimers, shiftKeyTimes } from "./keys.js";
-import { limitCommands, limitMetrics, limitQueries, trippedLimits } from "./limits.js";
+import { forgetBreaker, limitCommands, limitMetrics, limitQueries, trippedLimits } from "./limits.js";
 import { dropOtherShards, rebuild } from "./restore.js";
 import { keepUnits, returnUnits } from "./revoked-leases.js";
 import { Scheduler, schedulerOf } from "./scheduler.js";

@@ -20,7 +20,7 @@ import { noNamespace } from "../../core/tables/entities.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { nameFor, ownNameFor, type Tenant, tenantOf } from "../../core/tenant.js";
 import { notePause, noteResume, type Pausable, pauseIdOf } from "../../lifecycle/pauses.js";
-import { describeBreaker } from "./breaker.js";
+import { describeBreaker, keyOfBreaker, remember } from "./breaker.js";
 import { none } from "./columns.js";
 import {
   applyChanges,
@@ -40,7 +40,7 @@ import { pendingOfKey, sharedPending } from "./scheduler.js";
 import { quotasOfOthers, rankByPending, settingsRefusal } from "./settings.js";
 import { bindLimit, hidesSharedKey, sharedHolders } from "./shared-keys.js";
 import { type Capacity, type FlowState, flowOf, type Limit, unitsMax } from "./state.js";
-import { keyTimerTable, limitTable } from "./tables.js";
+import { type Breaker, keyTimerTable, limitTable } from "./tables.js";
 
 const { method } = LimitService;
 /** A namespace can have this many limits. */
@@ -313,6 +313,15 @@ function changeBreaker(s: State, name: string, key: string, change: (limit: Limi
   if (limit.breakerOptions === undefined)
     return refuse("WRONG_STATE", `The limit ${quoted(name)} has no circuit breaker.`, { field: "name" });
   return changeKey(s, limit, key, false, (row) => change(limit, row));
+}
+
+/** Forgets a key that has had no news. While jobs wait, as for a worker or a pause, its outage may still be going on. */
+export function forgetBreaker(s: State, breaker: Breaker): void {
+  const flow = flowOf(s);
+  const key = keyOfBreaker(flow, breaker);
+  if (pendingOfKey(flow, key) > 0) return remember(s, breaker);
+  removeBreaker(flow.limitOf(key), key);
+  refreshKey(flow, key);
 }
 
 function describeCapacity({ concurrency, rate, periodMs, burst }: Capacity) {

@@ -329,11 +329,11 @@ export class Scheduler implements QueueScheduler {
     return guarded;
   }
 
-  succeeded(row: number): void {
+  succeeded(row: number, hadFailed: boolean): void {
     const { flow } = this;
     if (!this.mayHaveFailingKey || flow.s.jobs.state(row) !== JobState.active) return;
     for (const use of this.guardedUsesOf(row))
-      if (use.limit.breakerOf(use.key)) countSuccess(flow, row, use, pendingOfKey(flow, use.key));
+      if (use.limit.breakerOf(use.key)) countSuccess(flow, row, use, pendingOfKey(flow, use.key), hadFailed);
   }
 
   failed(row: number, error: Uint8Array, isFirstFailure: boolean): boolean {

@@ -42,13 +42,14 @@ export const deletedQueueTable = defineTable({
 });
 
 /**
- * One row for each key whose circuit breaker is counting failures, has tripped or is recovering. See `breaker.ts`. The row's
+ * One row for each key whose circuit breaker is counting failures or has had an outage lately. See `breaker.ts`. The row's
  * key is the key's name, its value is the latest error as text, and its timer forgets a key of which there is no more news.
  *
  * - `limit` is the serial of the key's limit.
- * - `trippedFence` is the newest fencing token from before the key tripped, so all later leases are probes.
+ * - `trippedFence` is the newest fencing token from before the key tripped, so all later leases are probes. It is 0 before a trip.
  * - `probeMs` is when the next probe can start.
  * - `recoveryUnits` is the concurrency of a recovering key, and otherwise 0.
+ * - `countsRetries` says that a job that had failed has succeeded since the trip.
  * - `fenceMax`, `lowestFenceAside` and `asideUntilMs` choose the job for the next probe. See `probes.ts`.
  */
 export const breakerTable = defineTable({
@@ -66,7 +67,7 @@ export const breakerTable = defineTable({
     "asideUntilMs",
   ],
   integers: ["failures", "probes"],
-  flags: ["isTripped"],
+  flags: ["isTripped", "countsRetries"],
 });
 export type Breaker = RowIn<typeof breakerTable>;
 

@@ -75,7 +75,7 @@ export function finishFunction(run: Run, step: Step, finish: Omit<Finish, "name"
   const cost = chargeAttempt(run, step, finish);
   const { scheduler } = s.queueOfJob(row);
   if (result !== undefined) {
-    if (scheduler !== undefined && hasFailed(step)) scheduler.succeeded(row);
+    if (scheduler !== undefined && hasFailed(step)) scheduler.succeeded(row, true);
     // Engine level 1 gives the undo a copy of a result of any size, and does so first.
     if (s.level < 2) noteResult(run, step, result);
     const resultJson = storeResult(run, result);

@@ -1126,8 +1126,8 @@ class Limits(Calls):
                 while one of them starts as a probe every 5 to 60 seconds. When a probe succeeds, the others
                 start gradually.
             breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. Only the
-                first failure of each job or step counts. The default is 5. The largest allowed value is
-                1,000,000.
+                first failure of each job or step counts, except after an outage, once a job that had failed has
+                succeeded. The default is 5. The largest allowed value is 1,000,000.
             breaker_give_up: How long a key can stay tripped before its failures use attempts again, in
                 seconds. The default is a day. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -3156,8 +3156,8 @@ class SyncLimits(SyncCalls):
                 while one of them starts as a probe every 5 to 60 seconds. When a probe succeeds, the others
                 start gradually.
             breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. Only the
-                first failure of each job or step counts. The default is 5. The largest allowed value is
-                1,000,000.
+                first failure of each job or step counts, except after an outage, once a job that had failed has
+                succeeded. The default is 5. The largest allowed value is 1,000,000.
             breaker_give_up: How long a key can stay tripped before its failures use attempts again, in
                 seconds. The default is a day. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call

@@ -3578,11 +3578,11 @@ def decode_limit_override(message: limit_pb2.LimitOverride) -> LimitOverride:
 @dataclass(frozen=True, slots=True)
 class BreakerStatus:
     """The circuit breaker's view of a key whose jobs have failed recently. Corvo forgets it after an hour in which
-    the key has had no failure and no probe.
+    the key has had no failure and no probe, unless jobs are waiting for the key.
 
     Attributes:
-        failures: How many jobs have failed for their first time since the key's latest success. The count
-            stops when the key trips.
+        failures: How many failures have counted since the key's latest success. The count stops when the key
+            trips.
         tripped_at: When the key tripped, if it is tripped now.
         error: The start of the latest error of a tripped key.
         next_probe_at: When a tripped key lets its next job start. The time is in the past if no job or
