@@ -107,7 +107,7 @@ test.runIf(hasOpenssl).concurrent("over TLS, the signed body has the fields of a
   const flow = { group: "g", sequence: { key: "k", mode: "append", hold_on_failure: true } };
   const options = { flow, tags: { a: "b" }, checkpoint: { n: 0 }, time_limit_ms: 90_000, agent: { max_iterations: 3 } };
   const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
-  const id = await add("tls", { ...options, payload: rawJSON("12345678901234567890") });
+  const id = await add("tls", { ...options, priority: "high", payload: rawJSON("12345678901234567890") });
   const fetched = (await server.rest.post("fetch", { queues: ["tls"], worker_id: "w", timeout: 75 })).json;
   await server.rest.post(`release/${id}`, { fence: fetched.fence, unstarted: true });
 
@@ -126,6 +126,7 @@ test.runIf(hasOpenssl).concurrent("over TLS, the signed body has the fields of a
   const [{ body, headers }] = requests;
   const { fence, releases: _, ...sent } = JSON.parse(body);
   expect({ ...sent, fence: fetched.fence }).toEqual({ ...fetched, stable_key: id });
+  expect(sent.options).toEqual({ priority: "high" });
   expect(body).toContain('"payload":12345678901234567890');
   expect(headers).toMatchObject({ "webhook-id": `${id}_${fence}`, "x-token": "hidden", connection: "close" });
   expect(() => new Webhook(secret).verify(body.replace("7890", "7891"), headers)).toThrow("signature");

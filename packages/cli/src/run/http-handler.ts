@@ -7,12 +7,13 @@ import https from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
 import { urlToHttpOptions } from "node:url";
+import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { retryAfterMsOf } from "@corvo/protocol/retry-after";
 import { standardHeaders } from "@corvo/protocol/webhook-signature";
 import { type JobContext, outcome } from "@corvo/sdk";
+import { fetchedJobJson } from "@corvo/server/fetched-job-json";
 import { trustSystemCertificates } from "@corvo/server/outgoing";
 import { shortDuration } from "../text/format.js";
-import { encodeObject, RawJson } from "../text/json.js";
 import type { HttpTarget } from "./http-target.js";
 import { credentialMask } from "./mask-credentials.js";
 import type { Pace } from "./pace.js";
@@ -109,42 +110,8 @@ function connector({ url, secret, headers }: HttpTarget): (job: JobContext) => P
 
 /** Writes a job as a REST fetch does, but always with `stable_key`, and without the fields for durable steps. */
 function bodyOf(job: JobContext): string {
-  const json = (text = "") => (text === "" ? undefined : new RawJson(text));
-  const { undoing } = job;
-  return encodeObject({
-    job_id: job.id,
-    stable_key: job.stableKey,
-    queue: job.queue,
-    payload: json(job.payloadJson),
-    attempt: job.attempt,
-    max_retries: job.maxAttempts,
-    lease_duration: job.leaseSeconds,
-    checkpoint: json(job.checkpointJson),
-    tags: json(job.tagsJson),
-    agent: restValue(job.agent),
-    fence: job.fence,
-    revision_note: restValue(job.revisionNote),
-    releases: restValue(job.releases),
-    traceparent: restValue(job.traceparent),
-    tracestate: restValue(job.tracestate),
-    flow: restValue(job.flow),
-    time_limit_ms: restValue(job.timeLimitMs),
-    undoing: undoing && {
-      job_id: undoing.jobId,
-      name: undoing.name,
-      key: undoing.key,
-      completed: undoing.completed,
-      result: json(undoing.resultJson),
-    },
-  });
-}
-
-/** REST writes names in snake case, and leaves out empty values. */
-function restValue(value: unknown): unknown {
-  if (Array.isArray(value)) return value.length > 0 ? value.map(restValue) : undefined;
-  if (typeof value !== "object" || value === null) return value || undefined;
-  const snakeCase = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-  return Object.fromEntries(Object.entries(value).map(([name, field]) => [snakeCase(name), restValue(field)]));
+  const { message } = job as JobContext & { message: FetchBatchJob };
+  return fetchedJobJson({ ...message, stableKey: job.stableKey, attemptsBefore: 0 });
 }
 
 interface HandlerResponse {

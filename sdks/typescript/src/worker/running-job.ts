@@ -20,14 +20,21 @@ export interface Holder extends HasOutput, Pick<JobContext, Reports> {
 
 /** Its functions are getters, so that handlers can destructure them and jobs that do not use them pay nothing. */
 export class RunningJob extends FetchedJob implements JobContext {
+  readonly #message: FetchBatchJob;
   readonly #holder: Holder;
   /** Undefined for the handler itself. */
   readonly #branch: Branch | undefined;
 
   constructor(job: FetchBatchJob, holder: Holder, branch?: Branch) {
     super(job);
+    this.#message = job;
     this.#holder = holder;
     this.#branch = branch;
+  }
+
+  /** @internal The job as the server has sent it, which `corvo run --url` passes on. */
+  get message(): FetchBatchJob {
+    return this.#message;
   }
 
   get signal(): AbortSignal {
