@@ -49,7 +49,8 @@ export function countFailure(state: State, job: Job, error: string): boolean {
   for (const { key } of guardedUses(state, job)) {
     const { breakerFailures, breakerGiveUpMs } = optionsOf(key.limit);
     const outage = key.breaker?.outage;
-    if (!outage && job.failedMs !== undefined && !key.breaker?.countsRetries) continue;
+    const isFirst = job.failedMs === undefined || job.suspicion !== undefined;
+    if (!outage && !isFirst && !key.breaker?.countsRetries) continue;
     key.breaker ??= { failures: 0, forgetServingMs: 0 };
     key.breaker.forgetServingMs = state.servingMs + hourMs;
     if (outage) {
