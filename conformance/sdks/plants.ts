@@ -52,15 +52,6 @@ export const plants: Readonly<Record<string, Plant>> = {
     noticedBy: "workers: a late return does not end the lease of another worker with the same ID",
     why: /job: \.state is "completed", not "active"/,
   },
-  "read-joins-open-request": {
-    sdk: "typescript",
-    file: "sdks/typescript/src/client/job-reads.ts",
-    right: "if (this.next === batch) this.next = undefined;",
-    wrong: "if (batch.jobIds.length === 1) this.next = undefined;",
-    also: { right: "this.open--;", wrong: "this.open--; if (this.next === batch) this.next = undefined;" },
-    noticedBy: "reads: a read does not join a request that the server has already answered",
-    why: /state is "pending", not "cancelled"/,
-  },
 };
 
 /** What `prepare` of a driver gets: see DRIVER.md. */

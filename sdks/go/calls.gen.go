@@ -755,7 +755,8 @@ type HoldInfo struct {
 	// Kind is what has put the job on hold.
 	Kind HoldKind
 
-	// Reason is the question, or the reason for the hold. It can be empty.
+	// Reason is the question, the reason for the hold, or the note of the operator who has held the job. It can be
+	// empty.
 	Reason string
 
 	// Step is the name of the step, for the kinds `question` and `reservation`.
@@ -770,6 +771,9 @@ type HoldInfo struct {
 
 	// CreatedAt is when the hold began.
 	CreatedAt time.Time
+
+	// Who has held the job, for the kind `operator`.
+	Actor string
 }
 
 // JobBatch is the batch that contains a job, or that enqueued it as a callback.
@@ -1155,6 +1159,7 @@ func decodeHoldInfo(message *corvov1.Hold) (value HoldInfo) {
 	value.Policy = message.GetPolicy()
 	value.AmountUSD = message.GetAmountUsd()
 	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
+	value.Actor = message.GetActor()
 	return value
 }
 

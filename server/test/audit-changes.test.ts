@@ -143,7 +143,7 @@ describe.each([oneShard, apart])("$name", (layout) => {
       { name: "mailer", key, namespace: "acme", role: "app" },
       admin,
     );
-    expect(promoted.changes).toEqual(["role: worker > app"]);
+    expect(promoted.changes).toEqual(["roles: worker > app"]);
     const hash = promoted.response.key_hash;
 
     const role = (...actions: string[]) => ({ name: "triage", permissions: [{ resource: "jobs", actions }] });
@@ -151,7 +151,9 @@ describe.each([oneShard, apart])("$name", (layout) => {
     expect(await changes("POST", "/auth/roles", role("read", "delete"), admin)).toEqual([
       "permissions.jobs: read > delete, read",
     ]);
-    expect(await changes("POST", `/auth/keys/${hash}/roles`, { role: "triage" }, admin)).toEqual(["roles:  > triage"]);
+    expect(await changes("POST", `/auth/keys/${hash}/roles`, { role: "triage" }, admin)).toEqual([
+      "roles: app > app, triage",
+    ]);
     expect((await call("GET", "/auth/keys", undefined, inAcme)).json).toContainEqual(
       expect.objectContaining({ name: "mailer", role: "app", roles: ["triage"] }),
     );

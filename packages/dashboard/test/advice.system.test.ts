@@ -17,7 +17,7 @@ it("counts the parked workflows of an error, and retries them", async () => {
   }
   const { page, faults } = await open(`${server.url}/ui/failures`);
   await details(page).getByText("2 workflows are parked. Fix the cause").waitFor();
-  await page.getByText("This queue has no completed jobs to compare with").waitFor();
+  await page.getByText("This queue has no other completed jobs to compare with").waitFor();
   await expectAccessible(page);
   await page.getByRole("button", { name: "Retry 2 jobs" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Retry 2 jobs" }).click();

@@ -29,7 +29,7 @@ it("shows who changed what from which value, and the jobs of a bulk action, on a
   await expectAccessible(page);
   await page.keyboard.press("Escape");
   await page.getByLabel("Filter by subject").fill(job_ids[29]);
-  await page.getByText("1 change recorded").waitFor();
+  await page.getByText("1 entry.").waitFor();
   expect(faults).toEqual([]);
 });
 
@@ -46,6 +46,11 @@ it("does not overwrite a queue's limit that someone changes while the request is
   await page.keyboard.press("Enter");
   await page.getByRole("status").getByText("this queue was changed while you were editing").waitFor();
   expect((await rest.get("queues/mail")).json.max_concurrency).toBe(1);
+
+  expect(await page.getByRole("region", { name: "Notification" }).innerText()).toContain("max_concurrency: 1");
+  await page.keyboard.press("Enter");
+  await page.getByRole("status").getByText("set to 50").waitFor();
+  expect((await rest.get("queues/mail")).json.max_concurrency).toBe(50);
 });
 
 it("leads from a budget to the jobs that it holds, and rejects a pattern", async () => {

@@ -58,7 +58,7 @@ it("shows the queue of each dependency and follows it to the root cause", async 
 
   await page.getByRole("link", { name: "Queues", exact: true }).click();
   await page.locator('[data-row="load"]').getByText("1 job blocked").waitFor();
-  await page.locator('[data-row="extract"]').getByText("1 job died recently").waitFor();
+  await page.locator('[data-row="extract"]').getByText("1 job still dead").waitFor();
 });
 
 it("shows a job's chain, and leads from a job to its batch", async () => {

@@ -49,6 +49,7 @@ const edits = [
     path: "schedules",
     first: { name: "edited", cron: "@yearly", job: { queue: "q" } },
     change: { job: { queue: "q", max_retries: 9 } },
+    shown: "job.max_retries: 9",
   },
   {
     kind: "webhook",
@@ -57,6 +58,7 @@ const edits = [
     row: hook,
     first: { id: "edited", url: hook, events: ["dead"] },
     change: { retry_limit: 9 },
+    shown: "retry_limit: 9",
   },
   {
     kind: "budget",
@@ -65,6 +67,7 @@ const edits = [
     row: "queue edited",
     first: { scope: "queue", target: "edited", daily_usd: 5 },
     change: { per_job_usd: 1 },
+    shown: "per_job_usd: 1",
   },
   {
     kind: "role",
@@ -72,6 +75,7 @@ const edits = [
     path: "auth/roles",
     first: { name: "edited", permissions: [{ resource: "jobs", actions: ["read"] }] },
     change: { permissions: [{ resource: "queues", actions: ["read"] }] },
+    shown: "permissions.queues: read",
   },
 ];
 
@@ -90,11 +94,11 @@ it.each(edits)("does not save a $kind that was changed or deleted meanwhile", as
   await save();
   expect(await stored()).toEqual(changed);
   await page.getByRole("status").getByText(`this ${kind} was changed while you were editing`).waitFor();
+  await page.getByRole("status").getByText(edit.shown).waitFor();
 
-  await page.locator("dialog [data-cancel]").click();
-  await choose(page, edit.row ?? "edited", "Edit");
   await save();
   await page.getByRole("dialog").waitFor({ state: "detached" });
+  await page.reload();
 
   await choose(page, edit.row ?? "edited", "Edit");
   await rest.delete(`${path}/${kind === "budget" ? "queue/" : ""}edited`);
@@ -137,7 +141,7 @@ it("turns the pages of the audit log without a row twice, and filters from the f
   await Promise.all(Array.from({ length: 101 }, (_, i) => rest.post(`queues/q${i}/pause`)));
   await recorded(101);
   const { page } = await open(`${url}/ui/audit-logs`);
-  await page.getByText("101 changes").waitFor();
+  await page.getByText("101 entries").waitFor();
   // The first page stays as it is, however long the next steps take.
   await page.route("**/ListAuditLogs", (route) => (page.url().includes("from=") ? route.continue() : undefined));
   await rest.post("queues/later/pause");

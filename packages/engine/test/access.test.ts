@@ -23,7 +23,7 @@ test("only these features look up a name without checking access", () => {
 test("only these queries ignore their tenant", () => {
   const allowed = {
     "They take a job or an object that a checked lookup has returned.": `archivedIterations archivedOutput archivedSteps
-      bulkBlock holdsAllow needsForce inheritsCostLimit previewRetry retryDeadlock sequencePosition stillWaits webhookDeliveries webhookDelivery
+      bulkBlock firstHold holdsAllow needsForce inheritsCostLimit previewRetry retryDeadlock sequencePosition stillWaits webhookDeliveries webhookDelivery
       webhookFailingSinceMs hasLostKey`,
     "The server needs them for its own work, and shows the result to no tenant.": `allDocuments allFamilies authSecret
       auditedJobNotes quotedJobs awaitsContinuation callsToContinue keptChildren valuesToContinue
@@ -32,7 +32,7 @@ test("only these queries ignore their tenant", () => {
     "They read the tables of the whole server, whose services check access.": `apiKey apiKeys auditRecords memberRecords
       namespace namespaces previewPurge role roles rolesOfKey ssoSettings deletedNamespaces`,
     "The server selects the caller's queues or namespace.": `limitMetrics queuesOfIdleWorker postponedJobsFor refusesFetch spentTodayUsd usageSince usageWalk workerOrder
-      workerPauseId`,
+      workerPause`,
   };
   const ignoring = ([lifecycle, ...features] as readonly Feature[])
     .flatMap(({ queries = {} }) => Object.entries(queries))

@@ -310,6 +310,8 @@ export class Subject {
           lastRunMs: _lastRunMs,
           recentOutcomes: _outcomes,
           pauseId: _pauseId,
+          pausedBy: _pausedBy,
+          pausedMs: _pausedMs,
           nextMs,
           lastSlotMs,
           bufferedMs,

@@ -50,7 +50,9 @@ export function compareGroup(
   const failed = sharesOf(
     rows(`INDEXED BY jobs_cause WHERE j.cause IS NOT NULL AND ${causeSqlFor(group)} = ? AND ${ofQueue}`, group, queue),
   );
-  const completed = sharesOf(rows(`INDEXED BY jobs_queue WHERE ${ofQueue} AND j.state = ${JobState.completed}`, queue));
+  // A job that has completed after a retry is still in its group, and must not be compared with itself.
+  const isOther = `j.state = ${JobState.completed} AND (j.cause IS NULL OR ${causeSqlFor(group)} IS NOT ?)`;
+  const completed = sharesOf(rows(`INDEXED BY jobs_queue WHERE ${ofQueue} AND ${isOther}`, queue, group));
   const facts = [...failed.shares]
     .map(([key, share]) => ({ key, failed: share, completed: completed.shares.get(key) ?? 0 }))
     // Without completed jobs, every value would look like a difference.

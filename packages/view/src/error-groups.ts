@@ -17,6 +17,8 @@ export interface ExampleQuery {
   max: number;
   /** Whether only dead jobs count. */
   isDeadOnly?: boolean;
+  /** Whether to leave out the groups that are known to have no dead or parked job. */
+  needsFailedJob?: boolean;
 }
 
 export interface ErrorExample extends Omit<ErrorFacts, "kind"> {
@@ -37,7 +39,7 @@ interface ExampleRow {
   error_type: string | null;
 }
 
-export function findExamples(db: Db, { groups, max, isDeadOnly }: ExampleQuery): Examples {
+export function findExamples(db: Db, { groups, max, isDeadOnly, needsFailedJob }: ExampleQuery): Examples {
   const serials = new Map(db.prepare("SELECT name, serial FROM queues").raw().all() as [string, number][]);
   const select = `SELECT j.seq, j.created, ${errorsStartSql} AS errors, j.error_step, j.error_type FROM jobs j`;
   // The ID of a group does not prove its queue: a worker can choose an error that gives any ID.
@@ -45,11 +47,14 @@ export function findExamples(db: Db, { groups, max, isDeadOnly }: ExampleQuery):
   const bySeq = db.prepare(`${select} WHERE j.seq = @seq AND ${ofGroup}`);
   const newest = db.prepare(`${select} INDEXED BY jobs_cause WHERE ${ofGroup} ORDER BY j.seq DESC LIMIT 1`);
   const exists = db.prepare("SELECT 1 FROM jobs WHERE seq = @seq AND queue = @serial");
+  const failedGroups = new Map<number, Set<string> | undefined>();
   const deadJobs = new Map<number, Map<string, number>>();
 
   const found: Examples = new Map();
   for (const [i, { id, queue, lastSeq }] of groups.entries()) {
     const serial = serials.get(queue) ?? -1;
+    if (needsFailedJob && !failedGroups.has(serial)) failedGroups.set(serial, groupsWithFailedJobs(db, serial));
+    if (failedGroups.get(serial)?.has(id) === false) continue;
     if (isDeadOnly && !deadJobs.has(serial)) deadJobs.set(serial, newestDeadJobs(db, serial));
     const values = { id, serial, seq: isDeadOnly ? (deadJobs.get(serial)!.get(id) ?? 0) : lastSeq };
     const row = (bySeq.get(values) ?? (isDeadOnly ? undefined : newest.get(values))) as ExampleRow | undefined;
@@ -57,6 +62,14 @@ export function findExamples(db: Db, { groups, max, isDeadOnly }: ExampleQuery):
     else if (exists.get(values)) found.set(i, undefined);
   }
   return found;
+}
+
+/** Returns the groups of a queue's dead and parked jobs, or undefined if there are too many jobs to read for a poll. */
+function groupsWithFailedJobs(db: Db, queue: number): Set<string> | undefined {
+  const sql = `SELECT cause FROM jobs INDEXED BY jobs_queue
+    WHERE queue = ? AND state IN (${JobState.dead}, ${JobState.parked}) AND in_time() LIMIT ${deadJobsSearched + 1}`;
+  const rows = db.prepare(sql).raw().all(queue) as [string][];
+  return rows.length > deadJobsSearched ? undefined : new Set(rows.flat());
 }
 
 /** Returns the newest dead job of each group of a queue. */

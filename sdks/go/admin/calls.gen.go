@@ -3119,7 +3119,8 @@ type AuditPage struct {
 	Total int64
 }
 
-// AuditEntry is an audit log entry, which records a request that changed something or tried to.
+// AuditEntry is an audit log entry, which records a request that was carried out or whose outcome is unknown. A
+// request that was rejected without changing anything has none.
 type AuditEntry struct {
 	// ID is the entry's number. Later entries have higher numbers.
 	ID int64
@@ -3833,6 +3834,10 @@ type BulkPreview struct {
 	// If the filter names an error group, the five most frequent messages of the matching jobs' last errors. Pass
 	// one of them as the filter's `error_message` to select only its jobs.
 	ErrorMessages []BulkErrorMessage
+
+	// For an approval or a rejection, the holds that it would decide. It lists up to 20 different holds of
+	// operators, and then up to 5 others.
+	Holds []BulkHold
 }
 
 // BulkGroup is the matching jobs that share a queue, a state and the reason why they wait.
@@ -3859,6 +3864,15 @@ type BulkErrorMessage struct {
 
 	// Count is the number of jobs. For a very large group, it covers only the jobs that could be counted within
 	// half a second.
+	Count int64
+}
+
+// BulkHold is the eligible jobs whose holds have the same kind, actor and reason.
+type BulkHold struct {
+	// Hold is the hold of one of these jobs.
+	Hold *corvo.HoldInfo
+
+	// Count is the number of jobs.
 	Count int64
 }
 
@@ -5341,6 +5355,7 @@ func decodeHoldInfo(message *corvov1.Hold) (value corvo.HoldInfo) {
 	value.Policy = message.GetPolicy()
 	value.AmountUSD = message.GetAmountUsd()
 	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
+	value.Actor = message.GetActor()
 	return value
 }
 
@@ -5622,6 +5637,7 @@ func decodeBulkPreview(message *corvov1.PreviewBulkResponse) (value BulkPreview)
 	value.Sample = message.GetSample()
 	value.DamagedJobIDs = message.GetDamagedJobIds()
 	value.ErrorMessages = convert.MapList(message.GetErrorMessages(), func(item *corvov1.BulkErrorMessage) BulkErrorMessage { return decodeBulkErrorMessage(item) })
+	value.Holds = convert.MapList(message.GetHolds(), func(item *corvov1.BulkHold) BulkHold { return decodeBulkHold(item) })
 	return value
 }
 
@@ -5641,6 +5657,15 @@ func decodeBulkErrorMessage(message *corvov1.BulkErrorMessage) (value BulkErrorM
 		return value
 	}
 	value.Message = message.GetMessage()
+	value.Count = message.GetCount()
+	return value
+}
+
+func decodeBulkHold(message *corvov1.BulkHold) (value BulkHold) {
+	if message == nil {
+		return value
+	}
+	value.Hold = convert.DecodeIfSet(message.GetHold(), decodeHoldInfo)
 	value.Count = message.GetCount()
 	return value
 }

@@ -2370,7 +2370,8 @@ func (x *ListAuditLogsResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// An audit log entry, which records a request that changed something or tried to.
+// An audit log entry, which records a request that was carried out or whose outcome is unknown. A request that was
+// rejected without changing anything has none.
 type AuditLog struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The entry's number. Later entries have higher numbers.

@@ -463,6 +463,9 @@ type PreviewBulkResponse struct {
 	// If the filter names an error group, the five most frequent messages of the matching jobs' last errors. Pass one of
 	// them as the filter's `error_message` to select only its jobs.
 	ErrorMessages []*BulkErrorMessage `protobuf:"bytes,240,rep,name=error_messages,json=errorMessages,proto3" json:"error_messages,omitempty"`
+	// For an approval or a rejection, the holds that it would decide. It lists up to 20 different holds of operators, and
+	// then up to 5 others.
+	Holds         []*BulkHold `protobuf:"bytes,300,rep,name=holds,proto3" json:"holds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -560,6 +563,68 @@ func (x *PreviewBulkResponse) GetErrorMessages() []*BulkErrorMessage {
 	return nil
 }
 
+func (x *PreviewBulkResponse) GetHolds() []*BulkHold {
+	if x != nil {
+		return x.Holds
+	}
+	return nil
+}
+
+// The eligible jobs whose holds have the same kind, actor and reason.
+type BulkHold struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The hold of one of these jobs.
+	Hold *Hold `protobuf:"bytes,1,opt,name=hold,proto3" json:"hold,omitempty"`
+	// The number of jobs.
+	Count         int64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BulkHold) Reset() {
+	*x = BulkHold{}
+	mi := &file_corvo_v1_bulk_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BulkHold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BulkHold) ProtoMessage() {}
+
+func (x *BulkHold) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_bulk_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BulkHold.ProtoReflect.Descriptor instead.
+func (*BulkHold) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *BulkHold) GetHold() *Hold {
+	if x != nil {
+		return x.Hold
+	}
+	return nil
+}
+
+func (x *BulkHold) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 // The matching jobs whose last errors have the same message.
 type BulkErrorMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -573,7 +638,7 @@ type BulkErrorMessage struct {
 
 func (x *BulkErrorMessage) Reset() {
 	*x = BulkErrorMessage{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[4]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -585,7 +650,7 @@ func (x *BulkErrorMessage) String() string {
 func (*BulkErrorMessage) ProtoMessage() {}
 
 func (x *BulkErrorMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[4]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -598,7 +663,7 @@ func (x *BulkErrorMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkErrorMessage.ProtoReflect.Descriptor instead.
 func (*BulkErrorMessage) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *BulkErrorMessage) GetMessage() string {
@@ -633,7 +698,7 @@ type BulkGroup struct {
 
 func (x *BulkGroup) Reset() {
 	*x = BulkGroup{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[5]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -645,7 +710,7 @@ func (x *BulkGroup) String() string {
 func (*BulkGroup) ProtoMessage() {}
 
 func (x *BulkGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[5]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -658,7 +723,7 @@ func (x *BulkGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkGroup.ProtoReflect.Descriptor instead.
 func (*BulkGroup) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *BulkGroup) GetQueue() string {
@@ -704,7 +769,7 @@ type GetBulkTaskRequest struct {
 
 func (x *GetBulkTaskRequest) Reset() {
 	*x = GetBulkTaskRequest{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[6]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -716,7 +781,7 @@ func (x *GetBulkTaskRequest) String() string {
 func (*GetBulkTaskRequest) ProtoMessage() {}
 
 func (x *GetBulkTaskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[6]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -729,7 +794,7 @@ func (x *GetBulkTaskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBulkTaskRequest.ProtoReflect.Descriptor instead.
 func (*GetBulkTaskRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetBulkTaskRequest) GetId() string {
@@ -759,7 +824,7 @@ type GetBulkTaskResponse struct {
 
 func (x *GetBulkTaskResponse) Reset() {
 	*x = GetBulkTaskResponse{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[7]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -771,7 +836,7 @@ func (x *GetBulkTaskResponse) String() string {
 func (*GetBulkTaskResponse) ProtoMessage() {}
 
 func (x *GetBulkTaskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[7]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -784,7 +849,7 @@ func (x *GetBulkTaskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBulkTaskResponse.ProtoReflect.Descriptor instead.
 func (*GetBulkTaskResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetBulkTaskResponse) GetTask() *BulkTask {
@@ -847,7 +912,7 @@ type BulkTask struct {
 
 func (x *BulkTask) Reset() {
 	*x = BulkTask{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[8]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -859,7 +924,7 @@ func (x *BulkTask) String() string {
 func (*BulkTask) ProtoMessage() {}
 
 func (x *BulkTask) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[8]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -872,7 +937,7 @@ func (x *BulkTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkTask.ProtoReflect.Descriptor instead.
 func (*BulkTask) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *BulkTask) GetId() string {
@@ -1014,7 +1079,7 @@ type ListBulkTasksRequest struct {
 
 func (x *ListBulkTasksRequest) Reset() {
 	*x = ListBulkTasksRequest{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[9]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1026,7 +1091,7 @@ func (x *ListBulkTasksRequest) String() string {
 func (*ListBulkTasksRequest) ProtoMessage() {}
 
 func (x *ListBulkTasksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[9]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1039,7 +1104,7 @@ func (x *ListBulkTasksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBulkTasksRequest.ProtoReflect.Descriptor instead.
 func (*ListBulkTasksRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListBulkTasksRequest) GetMinIndex() uint64 {
@@ -1062,7 +1127,7 @@ type ListBulkTasksResponse struct {
 
 func (x *ListBulkTasksResponse) Reset() {
 	*x = ListBulkTasksResponse{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[10]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1074,7 +1139,7 @@ func (x *ListBulkTasksResponse) String() string {
 func (*ListBulkTasksResponse) ProtoMessage() {}
 
 func (x *ListBulkTasksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[10]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1087,7 +1152,7 @@ func (x *ListBulkTasksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBulkTasksResponse.ProtoReflect.Descriptor instead.
 func (*ListBulkTasksResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListBulkTasksResponse) GetTasks() []*BulkTask {
@@ -1126,7 +1191,7 @@ type ListBulkItemsRequest struct {
 
 func (x *ListBulkItemsRequest) Reset() {
 	*x = ListBulkItemsRequest{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[11]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1138,7 +1203,7 @@ func (x *ListBulkItemsRequest) String() string {
 func (*ListBulkItemsRequest) ProtoMessage() {}
 
 func (x *ListBulkItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[11]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1151,7 +1216,7 @@ func (x *ListBulkItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBulkItemsRequest.ProtoReflect.Descriptor instead.
 func (*ListBulkItemsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListBulkItemsRequest) GetId() string {
@@ -1205,7 +1270,7 @@ type ListBulkItemsResponse struct {
 
 func (x *ListBulkItemsResponse) Reset() {
 	*x = ListBulkItemsResponse{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[12]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1217,7 +1282,7 @@ func (x *ListBulkItemsResponse) String() string {
 func (*ListBulkItemsResponse) ProtoMessage() {}
 
 func (x *ListBulkItemsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[12]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1230,7 +1295,7 @@ func (x *ListBulkItemsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBulkItemsResponse.ProtoReflect.Descriptor instead.
 func (*ListBulkItemsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListBulkItemsResponse) GetItems() []*BulkItemOutcome {
@@ -1269,7 +1334,7 @@ type BulkItemOutcome struct {
 
 func (x *BulkItemOutcome) Reset() {
 	*x = BulkItemOutcome{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[13]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1281,7 +1346,7 @@ func (x *BulkItemOutcome) String() string {
 func (*BulkItemOutcome) ProtoMessage() {}
 
 func (x *BulkItemOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[13]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1294,7 +1359,7 @@ func (x *BulkItemOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkItemOutcome.ProtoReflect.Descriptor instead.
 func (*BulkItemOutcome) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *BulkItemOutcome) GetJobId() string {
@@ -1328,7 +1393,7 @@ type CancelBulkTaskRequest struct {
 
 func (x *CancelBulkTaskRequest) Reset() {
 	*x = CancelBulkTaskRequest{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[14]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1340,7 +1405,7 @@ func (x *CancelBulkTaskRequest) String() string {
 func (*CancelBulkTaskRequest) ProtoMessage() {}
 
 func (x *CancelBulkTaskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[14]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1353,7 +1418,7 @@ func (x *CancelBulkTaskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBulkTaskRequest.ProtoReflect.Descriptor instead.
 func (*CancelBulkTaskRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CancelBulkTaskRequest) GetId() string {
@@ -1388,7 +1453,7 @@ type CancelBulkTaskResponse struct {
 
 func (x *CancelBulkTaskResponse) Reset() {
 	*x = CancelBulkTaskResponse{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[15]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1400,7 +1465,7 @@ func (x *CancelBulkTaskResponse) String() string {
 func (*CancelBulkTaskResponse) ProtoMessage() {}
 
 func (x *CancelBulkTaskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[15]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1413,7 +1478,7 @@ func (x *CancelBulkTaskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBulkTaskResponse.ProtoReflect.Descriptor instead.
 func (*CancelBulkTaskResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CancelBulkTaskResponse) GetStatus() string {
@@ -1434,7 +1499,7 @@ type WatchBulkTaskRequest struct {
 
 func (x *WatchBulkTaskRequest) Reset() {
 	*x = WatchBulkTaskRequest{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[16]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1446,7 +1511,7 @@ func (x *WatchBulkTaskRequest) String() string {
 func (*WatchBulkTaskRequest) ProtoMessage() {}
 
 func (x *WatchBulkTaskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[16]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1459,7 +1524,7 @@ func (x *WatchBulkTaskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBulkTaskRequest.ProtoReflect.Descriptor instead.
 func (*WatchBulkTaskRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WatchBulkTaskRequest) GetId() string {
@@ -1482,7 +1547,7 @@ type WatchBulkTaskResponse struct {
 
 func (x *WatchBulkTaskResponse) Reset() {
 	*x = WatchBulkTaskResponse{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[17]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1494,7 +1559,7 @@ func (x *WatchBulkTaskResponse) String() string {
 func (*WatchBulkTaskResponse) ProtoMessage() {}
 
 func (x *WatchBulkTaskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[17]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1507,7 +1572,7 @@ func (x *WatchBulkTaskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBulkTaskResponse.ProtoReflect.Descriptor instead.
 func (*WatchBulkTaskResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WatchBulkTaskResponse) GetType() string {
@@ -1528,7 +1593,7 @@ var File_corvo_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc7\x06\n" +
+	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc7\x06\n" +
 	"\vBulkRequest\x12!\n" +
 	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12.\n" +
 	"\ajob_ids\x18\x02 \x03(\tB\x15\x8a\xb5\x18\x11\xfa\x01\x05token\xfa\x01\x06filterR\x06jobIds\x129\n" +
@@ -1569,7 +1634,7 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12;\n" +
 	"\x06filter\x18\x03 \x01(\v2\x16.corvo.v1.SearchFilterB\v\x8a\xb5\x18\aP\x01X\x01\xe8\x01\x01R\x06filter\x12\x15\n" +
 	"\x05force\x18\xa5\x01 \x01(\bR\x05force\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x97\x03\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xc2\x03\n" +
 	"\x13PreviewBulkResponse\x12\x1c\n" +
 	"\x05count\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\x12\"\n" +
 	"\beligible\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\beligible\x12\x1c\n" +
@@ -1580,7 +1645,11 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\x06sample\x18\x06 \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\x06sample\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
 	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\x12B\n" +
-	"\x0eerror_messages\x18\xf0\x01 \x03(\v2\x1a.corvo.v1.BulkErrorMessageR\rerrorMessages\"R\n" +
+	"\x0eerror_messages\x18\xf0\x01 \x03(\v2\x1a.corvo.v1.BulkErrorMessageR\rerrorMessages\x12)\n" +
+	"\x05holds\x18\xac\x02 \x03(\v2\x12.corvo.v1.BulkHoldR\x05holds\"L\n" +
+	"\bBulkHold\x12\"\n" +
+	"\x04hold\x18\x01 \x01(\v2\x0e.corvo.v1.HoldR\x04hold\x12\x1c\n" +
+	"\x05count\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\"R\n" +
 	"\x10BulkErrorMessage\x12 \n" +
 	"\amessage\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\amessage\x12\x1c\n" +
 	"\x05count\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\"\x82\x01\n" +
@@ -1684,67 +1753,71 @@ func file_corvo_v1_bulk_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_bulk_proto_rawDescData
 }
 
-var file_corvo_v1_bulk_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_corvo_v1_bulk_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_corvo_v1_bulk_proto_goTypes = []any{
 	(*BulkRequest)(nil),            // 0: corvo.v1.BulkRequest
 	(*BulkResponse)(nil),           // 1: corvo.v1.BulkResponse
 	(*PreviewBulkRequest)(nil),     // 2: corvo.v1.PreviewBulkRequest
 	(*PreviewBulkResponse)(nil),    // 3: corvo.v1.PreviewBulkResponse
-	(*BulkErrorMessage)(nil),       // 4: corvo.v1.BulkErrorMessage
-	(*BulkGroup)(nil),              // 5: corvo.v1.BulkGroup
-	(*GetBulkTaskRequest)(nil),     // 6: corvo.v1.GetBulkTaskRequest
-	(*GetBulkTaskResponse)(nil),    // 7: corvo.v1.GetBulkTaskResponse
-	(*BulkTask)(nil),               // 8: corvo.v1.BulkTask
-	(*ListBulkTasksRequest)(nil),   // 9: corvo.v1.ListBulkTasksRequest
-	(*ListBulkTasksResponse)(nil),  // 10: corvo.v1.ListBulkTasksResponse
-	(*ListBulkItemsRequest)(nil),   // 11: corvo.v1.ListBulkItemsRequest
-	(*ListBulkItemsResponse)(nil),  // 12: corvo.v1.ListBulkItemsResponse
-	(*BulkItemOutcome)(nil),        // 13: corvo.v1.BulkItemOutcome
-	(*CancelBulkTaskRequest)(nil),  // 14: corvo.v1.CancelBulkTaskRequest
-	(*CancelBulkTaskResponse)(nil), // 15: corvo.v1.CancelBulkTaskResponse
-	(*WatchBulkTaskRequest)(nil),   // 16: corvo.v1.WatchBulkTaskRequest
-	(*WatchBulkTaskResponse)(nil),  // 17: corvo.v1.WatchBulkTaskResponse
-	nil,                            // 18: corvo.v1.BulkResponse.SkippedEntry
-	nil,                            // 19: corvo.v1.BulkTask.SkippedEntry
-	(*SearchFilter)(nil),           // 20: corvo.v1.SearchFilter
-	(*SeenJob)(nil),                // 21: corvo.v1.SeenJob
-	(*timestamppb.Timestamp)(nil),  // 22: google.protobuf.Timestamp
+	(*BulkHold)(nil),               // 4: corvo.v1.BulkHold
+	(*BulkErrorMessage)(nil),       // 5: corvo.v1.BulkErrorMessage
+	(*BulkGroup)(nil),              // 6: corvo.v1.BulkGroup
+	(*GetBulkTaskRequest)(nil),     // 7: corvo.v1.GetBulkTaskRequest
+	(*GetBulkTaskResponse)(nil),    // 8: corvo.v1.GetBulkTaskResponse
+	(*BulkTask)(nil),               // 9: corvo.v1.BulkTask
+	(*ListBulkTasksRequest)(nil),   // 10: corvo.v1.ListBulkTasksRequest
+	(*ListBulkTasksResponse)(nil),  // 11: corvo.v1.ListBulkTasksResponse
+	(*ListBulkItemsRequest)(nil),   // 12: corvo.v1.ListBulkItemsRequest
+	(*ListBulkItemsResponse)(nil),  // 13: corvo.v1.ListBulkItemsResponse
+	(*BulkItemOutcome)(nil),        // 14: corvo.v1.BulkItemOutcome
+	(*CancelBulkTaskRequest)(nil),  // 15: corvo.v1.CancelBulkTaskRequest
+	(*CancelBulkTaskResponse)(nil), // 16: corvo.v1.CancelBulkTaskResponse
+	(*WatchBulkTaskRequest)(nil),   // 17: corvo.v1.WatchBulkTaskRequest
+	(*WatchBulkTaskResponse)(nil),  // 18: corvo.v1.WatchBulkTaskResponse
+	nil,                            // 19: corvo.v1.BulkResponse.SkippedEntry
+	nil,                            // 20: corvo.v1.BulkTask.SkippedEntry
+	(*SearchFilter)(nil),           // 21: corvo.v1.SearchFilter
+	(*SeenJob)(nil),                // 22: corvo.v1.SeenJob
+	(*timestamppb.Timestamp)(nil),  // 23: google.protobuf.Timestamp
+	(*Hold)(nil),                   // 24: corvo.v1.Hold
 }
 var file_corvo_v1_bulk_proto_depIdxs = []int32{
-	20, // 0: corvo.v1.BulkRequest.filter:type_name -> corvo.v1.SearchFilter
-	21, // 1: corvo.v1.BulkRequest.seen:type_name -> corvo.v1.SeenJob
-	18, // 2: corvo.v1.BulkResponse.skipped:type_name -> corvo.v1.BulkResponse.SkippedEntry
-	20, // 3: corvo.v1.PreviewBulkRequest.filter:type_name -> corvo.v1.SearchFilter
-	22, // 4: corvo.v1.PreviewBulkResponse.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 5: corvo.v1.PreviewBulkResponse.groups:type_name -> corvo.v1.BulkGroup
-	4,  // 6: corvo.v1.PreviewBulkResponse.error_messages:type_name -> corvo.v1.BulkErrorMessage
-	8,  // 7: corvo.v1.GetBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
-	22, // 8: corvo.v1.BulkTask.created_at:type_name -> google.protobuf.Timestamp
-	22, // 9: corvo.v1.BulkTask.updated_at:type_name -> google.protobuf.Timestamp
-	22, // 10: corvo.v1.BulkTask.finished_at:type_name -> google.protobuf.Timestamp
-	19, // 11: corvo.v1.BulkTask.skipped:type_name -> corvo.v1.BulkTask.SkippedEntry
-	8,  // 12: corvo.v1.ListBulkTasksResponse.tasks:type_name -> corvo.v1.BulkTask
-	13, // 13: corvo.v1.ListBulkItemsResponse.items:type_name -> corvo.v1.BulkItemOutcome
-	8,  // 14: corvo.v1.WatchBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
-	0,  // 15: corvo.v1.BulkService.Bulk:input_type -> corvo.v1.BulkRequest
-	2,  // 16: corvo.v1.BulkService.PreviewBulk:input_type -> corvo.v1.PreviewBulkRequest
-	6,  // 17: corvo.v1.BulkService.GetBulkTask:input_type -> corvo.v1.GetBulkTaskRequest
-	9,  // 18: corvo.v1.BulkService.ListBulkTasks:input_type -> corvo.v1.ListBulkTasksRequest
-	11, // 19: corvo.v1.BulkService.ListBulkItems:input_type -> corvo.v1.ListBulkItemsRequest
-	14, // 20: corvo.v1.BulkService.CancelBulkTask:input_type -> corvo.v1.CancelBulkTaskRequest
-	16, // 21: corvo.v1.BulkService.WatchBulkTask:input_type -> corvo.v1.WatchBulkTaskRequest
-	1,  // 22: corvo.v1.BulkService.Bulk:output_type -> corvo.v1.BulkResponse
-	3,  // 23: corvo.v1.BulkService.PreviewBulk:output_type -> corvo.v1.PreviewBulkResponse
-	7,  // 24: corvo.v1.BulkService.GetBulkTask:output_type -> corvo.v1.GetBulkTaskResponse
-	10, // 25: corvo.v1.BulkService.ListBulkTasks:output_type -> corvo.v1.ListBulkTasksResponse
-	12, // 26: corvo.v1.BulkService.ListBulkItems:output_type -> corvo.v1.ListBulkItemsResponse
-	15, // 27: corvo.v1.BulkService.CancelBulkTask:output_type -> corvo.v1.CancelBulkTaskResponse
-	17, // 28: corvo.v1.BulkService.WatchBulkTask:output_type -> corvo.v1.WatchBulkTaskResponse
-	22, // [22:29] is the sub-list for method output_type
-	15, // [15:22] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	21, // 0: corvo.v1.BulkRequest.filter:type_name -> corvo.v1.SearchFilter
+	22, // 1: corvo.v1.BulkRequest.seen:type_name -> corvo.v1.SeenJob
+	19, // 2: corvo.v1.BulkResponse.skipped:type_name -> corvo.v1.BulkResponse.SkippedEntry
+	21, // 3: corvo.v1.PreviewBulkRequest.filter:type_name -> corvo.v1.SearchFilter
+	23, // 4: corvo.v1.PreviewBulkResponse.expires_at:type_name -> google.protobuf.Timestamp
+	6,  // 5: corvo.v1.PreviewBulkResponse.groups:type_name -> corvo.v1.BulkGroup
+	5,  // 6: corvo.v1.PreviewBulkResponse.error_messages:type_name -> corvo.v1.BulkErrorMessage
+	4,  // 7: corvo.v1.PreviewBulkResponse.holds:type_name -> corvo.v1.BulkHold
+	24, // 8: corvo.v1.BulkHold.hold:type_name -> corvo.v1.Hold
+	9,  // 9: corvo.v1.GetBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
+	23, // 10: corvo.v1.BulkTask.created_at:type_name -> google.protobuf.Timestamp
+	23, // 11: corvo.v1.BulkTask.updated_at:type_name -> google.protobuf.Timestamp
+	23, // 12: corvo.v1.BulkTask.finished_at:type_name -> google.protobuf.Timestamp
+	20, // 13: corvo.v1.BulkTask.skipped:type_name -> corvo.v1.BulkTask.SkippedEntry
+	9,  // 14: corvo.v1.ListBulkTasksResponse.tasks:type_name -> corvo.v1.BulkTask
+	14, // 15: corvo.v1.ListBulkItemsResponse.items:type_name -> corvo.v1.BulkItemOutcome
+	9,  // 16: corvo.v1.WatchBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
+	0,  // 17: corvo.v1.BulkService.Bulk:input_type -> corvo.v1.BulkRequest
+	2,  // 18: corvo.v1.BulkService.PreviewBulk:input_type -> corvo.v1.PreviewBulkRequest
+	7,  // 19: corvo.v1.BulkService.GetBulkTask:input_type -> corvo.v1.GetBulkTaskRequest
+	10, // 20: corvo.v1.BulkService.ListBulkTasks:input_type -> corvo.v1.ListBulkTasksRequest
+	12, // 21: corvo.v1.BulkService.ListBulkItems:input_type -> corvo.v1.ListBulkItemsRequest
+	15, // 22: corvo.v1.BulkService.CancelBulkTask:input_type -> corvo.v1.CancelBulkTaskRequest
+	17, // 23: corvo.v1.BulkService.WatchBulkTask:input_type -> corvo.v1.WatchBulkTaskRequest
+	1,  // 24: corvo.v1.BulkService.Bulk:output_type -> corvo.v1.BulkResponse
+	3,  // 25: corvo.v1.BulkService.PreviewBulk:output_type -> corvo.v1.PreviewBulkResponse
+	8,  // 26: corvo.v1.BulkService.GetBulkTask:output_type -> corvo.v1.GetBulkTaskResponse
+	11, // 27: corvo.v1.BulkService.ListBulkTasks:output_type -> corvo.v1.ListBulkTasksResponse
+	13, // 28: corvo.v1.BulkService.ListBulkItems:output_type -> corvo.v1.ListBulkItemsResponse
+	16, // 29: corvo.v1.BulkService.CancelBulkTask:output_type -> corvo.v1.CancelBulkTaskResponse
+	18, // 30: corvo.v1.BulkService.WatchBulkTask:output_type -> corvo.v1.WatchBulkTaskResponse
+	24, // [24:31] is the sub-list for method output_type
+	17, // [17:24] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_bulk_proto_init() }
@@ -1752,6 +1825,7 @@ func file_corvo_v1_bulk_proto_init() {
 	if File_corvo_v1_bulk_proto != nil {
 		return
 	}
+	file_corvo_v1_hold_proto_init()
 	file_corvo_v1_job_proto_init()
 	file_corvo_v1_search_proto_init()
 	file_corvo_v1_bulk_proto_msgTypes[0].OneofWrappers = []any{}
@@ -1761,7 +1835,7 @@ func file_corvo_v1_bulk_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_bulk_proto_rawDesc), len(file_corvo_v1_bulk_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

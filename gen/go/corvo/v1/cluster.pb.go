@@ -2306,7 +2306,11 @@ type Worker struct {
 	// True if the worker has made no request for a minute. It then no longer counts as a worker of its queues.
 	Offline bool `protobuf:"varint,15,opt,name=offline,proto3" json:"offline,omitempty"`
 	// Identifies the latest `order`. Send it when you resume, so that you do not cancel someone else's newer order.
-	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
+	PauseId string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
+	// Who has asked for the pause that `pause_id` identifies, if that is known.
+	PausedBy string `protobuf:"bytes,300,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`
+	// When that pause began, if that is known.
+	PausedAt      *timestamppb.Timestamp `protobuf:"bytes,301,opt,name=paused_at,json=pausedAt,proto3" json:"paused_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2451,6 +2455,20 @@ func (x *Worker) GetPauseId() string {
 		return x.PauseId
 	}
 	return ""
+}
+
+func (x *Worker) GetPausedBy() string {
+	if x != nil {
+		return x.PausedBy
+	}
+	return ""
+}
+
+func (x *Worker) GetPausedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.PausedAt
+	}
+	return nil
 }
 
 // The parameters of `QuietWorker`.
@@ -3018,7 +3036,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"o\n" +
 	"\x13ListWorkersResponse\x122\n" +
 	"\aworkers\x18\x01 \x03(\v2\x10.corvo.v1.WorkerB\x06\x8a\xb5\x18\x02\x18\x01R\aworkers\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xee\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xce\x04\n" +
 	"\x06Worker\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12$\n" +
 	"\bhostname\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\tR\bhostname\x12 \n" +
@@ -3038,7 +3056,9 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\ajob_ids\x18\r \x03(\tR\x06jobIds\x12\x1a\n" +
 	"\bpatterns\x18\x0e \x03(\tR\bpatterns\x12\x18\n" +
 	"\aoffline\x18\x0f \x01(\bR\aoffline\x12\"\n" +
-	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\"\x87\x01\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\x12$\n" +
+	"\tpaused_by\x18\xac\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\bpausedBy\x128\n" +
+	"\tpaused_at\x18\xad\x02 \x01(\v2\x1a.google.protobuf.TimestampR\bpausedAt\"\x87\x01\n" +
 	"\x12QuietWorkerRequest\x12\x1b\n" +
 	"\x02id\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x01X\x01`\xff\x01R\x02id\x12&\n" +
 	"\n" +
@@ -3160,31 +3180,32 @@ var file_corvo_v1_cluster_proto_depIdxs = []int32{
 	32, // 19: corvo.v1.DiskForecast.full_at:type_name -> google.protobuf.Timestamp
 	32, // 20: corvo.v1.ArchiveStatus.checked_at:type_name -> google.protobuf.Timestamp
 	24, // 21: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
-	0,  // 22: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
-	12, // 23: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
-	14, // 24: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
-	16, // 25: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
-	18, // 26: corvo.v1.ClusterService.DrainNode:input_type -> corvo.v1.DrainNodeRequest
-	20, // 27: corvo.v1.ClusterService.UndrainNode:input_type -> corvo.v1.UndrainNodeRequest
-	22, // 28: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
-	25, // 29: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
-	27, // 30: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
-	29, // 31: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
-	1,  // 32: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
-	13, // 33: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
-	15, // 34: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
-	17, // 35: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
-	19, // 36: corvo.v1.ClusterService.DrainNode:output_type -> corvo.v1.DrainNodeResponse
-	21, // 37: corvo.v1.ClusterService.UndrainNode:output_type -> corvo.v1.UndrainNodeResponse
-	23, // 38: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
-	26, // 39: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
-	28, // 40: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
-	30, // 41: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
-	32, // [32:42] is the sub-list for method output_type
-	22, // [22:32] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	32, // 22: corvo.v1.Worker.paused_at:type_name -> google.protobuf.Timestamp
+	0,  // 23: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
+	12, // 24: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
+	14, // 25: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
+	16, // 26: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
+	18, // 27: corvo.v1.ClusterService.DrainNode:input_type -> corvo.v1.DrainNodeRequest
+	20, // 28: corvo.v1.ClusterService.UndrainNode:input_type -> corvo.v1.UndrainNodeRequest
+	22, // 29: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
+	25, // 30: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
+	27, // 31: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
+	29, // 32: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
+	1,  // 33: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
+	13, // 34: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
+	15, // 35: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
+	17, // 36: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
+	19, // 37: corvo.v1.ClusterService.DrainNode:output_type -> corvo.v1.DrainNodeResponse
+	21, // 38: corvo.v1.ClusterService.UndrainNode:output_type -> corvo.v1.UndrainNodeResponse
+	23, // 39: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
+	26, // 40: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
+	28, // 41: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
+	30, // 42: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
+	33, // [33:43] is the sub-list for method output_type
+	23, // [23:33] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_cluster_proto_init() }

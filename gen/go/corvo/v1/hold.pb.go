@@ -135,7 +135,7 @@ type Hold struct {
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// What has put the job on hold.
 	Kind HoldKind `protobuf:"varint,2,opt,name=kind,proto3,enum=corvo.v1.HoldKind" json:"kind,omitempty"`
-	// The question, or the reason for the hold. It can be empty.
+	// The question, the reason for the hold, or the note of the operator who has held the job. It can be empty.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The name of the step, for the kinds `question` and `reservation`.
 	Step string `protobuf:"bytes,4,opt,name=step,proto3" json:"step,omitempty"`
@@ -145,7 +145,9 @@ type Hold struct {
 	// if `kind` is `reservation`.
 	AmountUsd float64 `protobuf:"fixed64,6,opt,name=amount_usd,json=amountUsd,proto3" json:"amount_usd,omitempty"`
 	// When the hold began.
-	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	// Who has held the job, for the kind `operator`.
+	Actor         string `protobuf:"bytes,300,opt,name=actor,proto3" json:"actor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -229,11 +231,18 @@ func (x *Hold) GetCreatedAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *Hold) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
 var File_corvo_v1_hold_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_hold_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/hold.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xee\x01\n" +
+	"\x13corvo/v1/hold.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8d\x02\n" +
 	"\x04Hold\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12.\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x12.corvo.v1.HoldKindB\x06\x8a\xb5\x18\x02\x18\x01R\x04kind\x12\x16\n" +
@@ -243,7 +252,8 @@ const file_corvo_v1_hold_proto_rawDesc = "" +
 	"\n" +
 	"amount_usd\x18\x06 \x01(\x01R\tamountUsd\x129\n" +
 	"\n" +
-	"created_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt*\x88\x03\n" +
+	"created_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12\x1d\n" +
+	"\x05actor\x18\xac\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x05actor*\x88\x03\n" +
 	"\bHoldKind\x12\x19\n" +
 	"\x15HOLD_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12HOLD_KIND_OPERATOR\x10\x01\x12\x15\n" +

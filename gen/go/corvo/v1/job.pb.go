@@ -2031,7 +2031,7 @@ type HoldJobRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes appear as
-	// the reason in the job's event.
+	// the reason of the hold and in the job's event.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	// Holds the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise.
 	IfState       []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`

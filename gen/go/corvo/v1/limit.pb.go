@@ -338,7 +338,11 @@ type LimitKey struct {
 	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
 	Version string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
 	// Identifies the latest pause. Send it when you resume, so that you do not end someone else's newer pause.
-	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
+	PauseId string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
+	// Who has asked for the pause that `pause_id` identifies, if that is known.
+	PausedBy string `protobuf:"bytes,300,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`
+	// When that pause began, if that is known.
+	PausedAt      *timestamppb.Timestamp `protobuf:"bytes,301,opt,name=paused_at,json=pausedAt,proto3" json:"paused_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -476,6 +480,20 @@ func (x *LimitKey) GetPauseId() string {
 		return x.PauseId
 	}
 	return ""
+}
+
+func (x *LimitKey) GetPausedBy() string {
+	if x != nil {
+		return x.PausedBy
+	}
+	return ""
+}
+
+func (x *LimitKey) GetPausedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.PausedAt
+	}
+	return nil
 }
 
 // The circuit breaker's view of a key whose jobs have failed recently. Corvo forgets it after an hour in which the key
@@ -2097,7 +2115,7 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\x10breaker_failures\x18\x10 \x01(\rR\x0fbreakerFailures\x125\n" +
 	"\x12breaker_give_up_ms\x18\x11 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\x0fbreakerGiveUpMs\x12!\n" +
 	"\ftripped_keys\x18\x12 \x01(\x03R\vtrippedKeys\x12\x19\n" +
-	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\xbc\x04\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\x9c\x05\n" +
 	"\bLimitKey\x12\x18\n" +
 	"\x03key\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03key\x125\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x17.corvo.v1.LimitKeyStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12 \n" +
@@ -2117,7 +2135,9 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\x03own\x18\f \x01(\v2\x17.corvo.v1.LimitOverrideR\x03own\x121\n" +
 	"\abreaker\x18\r \x01(\v2\x17.corvo.v1.BreakerStatusR\abreaker\x12\x19\n" +
 	"\aversion\x18\x93\x02 \x01(\tR\aversion\x12\"\n" +
-	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\"\xb7\x02\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\x12$\n" +
+	"\tpaused_by\x18\xac\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\bpausedBy\x128\n" +
+	"\tpaused_at\x18\xad\x02 \x01(\v2\x1a.google.protobuf.TimestampR\bpausedAt\"\xb7\x02\n" +
 	"\rBreakerStatus\x12\x1a\n" +
 	"\bfailures\x18\x01 \x01(\rR\bfailures\x129\n" +
 	"\n" +
@@ -2314,43 +2334,44 @@ var file_corvo_v1_limit_proto_depIdxs = []int32{
 	5,  // 2: corvo.v1.LimitKey.holders:type_name -> corvo.v1.LimitHolder
 	4,  // 3: corvo.v1.LimitKey.own:type_name -> corvo.v1.LimitOverride
 	3,  // 4: corvo.v1.LimitKey.breaker:type_name -> corvo.v1.BreakerStatus
-	26, // 5: corvo.v1.BreakerStatus.tripped_at:type_name -> google.protobuf.Timestamp
-	26, // 6: corvo.v1.BreakerStatus.next_probe_at:type_name -> google.protobuf.Timestamp
-	26, // 7: corvo.v1.BreakerStatus.gives_up_at:type_name -> google.protobuf.Timestamp
-	1,  // 8: corvo.v1.PutLimitResponse.limit:type_name -> corvo.v1.Limit
-	1,  // 9: corvo.v1.GetLimitResponse.limit:type_name -> corvo.v1.Limit
-	1,  // 10: corvo.v1.ListLimitsResponse.limits:type_name -> corvo.v1.Limit
-	2,  // 11: corvo.v1.SetLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
-	2,  // 12: corvo.v1.PauseLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
-	2,  // 13: corvo.v1.ResumeLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
-	2,  // 14: corvo.v1.ProbeLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
-	2,  // 15: corvo.v1.ResetLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
-	2,  // 16: corvo.v1.ListLimitKeysResponse.keys:type_name -> corvo.v1.LimitKey
-	6,  // 17: corvo.v1.LimitService.PutLimit:input_type -> corvo.v1.PutLimitRequest
-	8,  // 18: corvo.v1.LimitService.GetLimit:input_type -> corvo.v1.GetLimitRequest
-	10, // 19: corvo.v1.LimitService.ListLimits:input_type -> corvo.v1.ListLimitsRequest
-	12, // 20: corvo.v1.LimitService.DeleteLimit:input_type -> corvo.v1.DeleteLimitRequest
-	14, // 21: corvo.v1.LimitService.SetLimitKey:input_type -> corvo.v1.SetLimitKeyRequest
-	16, // 22: corvo.v1.LimitService.PauseLimitKey:input_type -> corvo.v1.PauseLimitKeyRequest
-	18, // 23: corvo.v1.LimitService.ResumeLimitKey:input_type -> corvo.v1.ResumeLimitKeyRequest
-	20, // 24: corvo.v1.LimitService.ProbeLimitKey:input_type -> corvo.v1.ProbeLimitKeyRequest
-	22, // 25: corvo.v1.LimitService.ResetLimitKey:input_type -> corvo.v1.ResetLimitKeyRequest
-	24, // 26: corvo.v1.LimitService.ListLimitKeys:input_type -> corvo.v1.ListLimitKeysRequest
-	7,  // 27: corvo.v1.LimitService.PutLimit:output_type -> corvo.v1.PutLimitResponse
-	9,  // 28: corvo.v1.LimitService.GetLimit:output_type -> corvo.v1.GetLimitResponse
-	11, // 29: corvo.v1.LimitService.ListLimits:output_type -> corvo.v1.ListLimitsResponse
-	13, // 30: corvo.v1.LimitService.DeleteLimit:output_type -> corvo.v1.DeleteLimitResponse
-	15, // 31: corvo.v1.LimitService.SetLimitKey:output_type -> corvo.v1.SetLimitKeyResponse
-	17, // 32: corvo.v1.LimitService.PauseLimitKey:output_type -> corvo.v1.PauseLimitKeyResponse
-	19, // 33: corvo.v1.LimitService.ResumeLimitKey:output_type -> corvo.v1.ResumeLimitKeyResponse
-	21, // 34: corvo.v1.LimitService.ProbeLimitKey:output_type -> corvo.v1.ProbeLimitKeyResponse
-	23, // 35: corvo.v1.LimitService.ResetLimitKey:output_type -> corvo.v1.ResetLimitKeyResponse
-	25, // 36: corvo.v1.LimitService.ListLimitKeys:output_type -> corvo.v1.ListLimitKeysResponse
-	27, // [27:37] is the sub-list for method output_type
-	17, // [17:27] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	26, // 5: corvo.v1.LimitKey.paused_at:type_name -> google.protobuf.Timestamp
+	26, // 6: corvo.v1.BreakerStatus.tripped_at:type_name -> google.protobuf.Timestamp
+	26, // 7: corvo.v1.BreakerStatus.next_probe_at:type_name -> google.protobuf.Timestamp
+	26, // 8: corvo.v1.BreakerStatus.gives_up_at:type_name -> google.protobuf.Timestamp
+	1,  // 9: corvo.v1.PutLimitResponse.limit:type_name -> corvo.v1.Limit
+	1,  // 10: corvo.v1.GetLimitResponse.limit:type_name -> corvo.v1.Limit
+	1,  // 11: corvo.v1.ListLimitsResponse.limits:type_name -> corvo.v1.Limit
+	2,  // 12: corvo.v1.SetLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
+	2,  // 13: corvo.v1.PauseLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
+	2,  // 14: corvo.v1.ResumeLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
+	2,  // 15: corvo.v1.ProbeLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
+	2,  // 16: corvo.v1.ResetLimitKeyResponse.key:type_name -> corvo.v1.LimitKey
+	2,  // 17: corvo.v1.ListLimitKeysResponse.keys:type_name -> corvo.v1.LimitKey
+	6,  // 18: corvo.v1.LimitService.PutLimit:input_type -> corvo.v1.PutLimitRequest
+	8,  // 19: corvo.v1.LimitService.GetLimit:input_type -> corvo.v1.GetLimitRequest
+	10, // 20: corvo.v1.LimitService.ListLimits:input_type -> corvo.v1.ListLimitsRequest
+	12, // 21: corvo.v1.LimitService.DeleteLimit:input_type -> corvo.v1.DeleteLimitRequest
+	14, // 22: corvo.v1.LimitService.SetLimitKey:input_type -> corvo.v1.SetLimitKeyRequest
+	16, // 23: corvo.v1.LimitService.PauseLimitKey:input_type -> corvo.v1.PauseLimitKeyRequest
+	18, // 24: corvo.v1.LimitService.ResumeLimitKey:input_type -> corvo.v1.ResumeLimitKeyRequest
+	20, // 25: corvo.v1.LimitService.ProbeLimitKey:input_type -> corvo.v1.ProbeLimitKeyRequest
+	22, // 26: corvo.v1.LimitService.ResetLimitKey:input_type -> corvo.v1.ResetLimitKeyRequest
+	24, // 27: corvo.v1.LimitService.ListLimitKeys:input_type -> corvo.v1.ListLimitKeysRequest
+	7,  // 28: corvo.v1.LimitService.PutLimit:output_type -> corvo.v1.PutLimitResponse
+	9,  // 29: corvo.v1.LimitService.GetLimit:output_type -> corvo.v1.GetLimitResponse
+	11, // 30: corvo.v1.LimitService.ListLimits:output_type -> corvo.v1.ListLimitsResponse
+	13, // 31: corvo.v1.LimitService.DeleteLimit:output_type -> corvo.v1.DeleteLimitResponse
+	15, // 32: corvo.v1.LimitService.SetLimitKey:output_type -> corvo.v1.SetLimitKeyResponse
+	17, // 33: corvo.v1.LimitService.PauseLimitKey:output_type -> corvo.v1.PauseLimitKeyResponse
+	19, // 34: corvo.v1.LimitService.ResumeLimitKey:output_type -> corvo.v1.ResumeLimitKeyResponse
+	21, // 35: corvo.v1.LimitService.ProbeLimitKey:output_type -> corvo.v1.ProbeLimitKeyResponse
+	23, // 36: corvo.v1.LimitService.ResetLimitKey:output_type -> corvo.v1.ResetLimitKeyResponse
+	25, // 37: corvo.v1.LimitService.ListLimitKeys:output_type -> corvo.v1.ListLimitKeysResponse
+	28, // [28:38] is the sub-list for method output_type
+	18, // [18:28] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_limit_proto_init() }

@@ -193,7 +193,7 @@ type LiveTotals struct {
 	SpentUsd float64 `protobuf:"fixed64,9,opt,name=spent_usd,json=spentUsd,proto3" json:"spent_usd,omitempty"`
 	// The number of jobs that are waiting for approval.
 	Held int64 `protobuf:"varint,10,opt,name=held,proto3" json:"held,omitempty"`
-	// The number of recent error groups that have dead jobs, and are neither resolved nor muted.
+	// The number of recent error groups that have dead or parked jobs, and are neither resolved nor muted.
 	OpenErrorGroups int64 `protobuf:"varint,11,opt,name=open_error_groups,json=openErrorGroups,proto3" json:"open_error_groups,omitempty"`
 	// The features that are not in use in your namespace, among those whose data you may list. It is empty for an API key
 	// with a queue scope.

@@ -781,7 +781,11 @@ type Schedule struct {
 	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
 	Version string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
 	// Identifies the latest pause. Send it when you resume, so that you do not end someone else's newer pause.
-	PauseId       string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
+	PauseId string `protobuf:"bytes,305,opt,name=pause_id,json=pauseId,proto3" json:"pause_id,omitempty"`
+	// Who has asked for the pause that `pause_id` identifies, if that is known.
+	PausedBy string `protobuf:"bytes,300,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`
+	// When that pause began, if that is known.
+	PausedAt      *timestamppb.Timestamp `protobuf:"bytes,301,opt,name=paused_at,json=pausedAt,proto3" json:"paused_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -989,6 +993,20 @@ func (x *Schedule) GetPauseId() string {
 		return x.PauseId
 	}
 	return ""
+}
+
+func (x *Schedule) GetPausedBy() string {
+	if x != nil {
+		return x.PausedBy
+	}
+	return ""
+}
+
+func (x *Schedule) GetPausedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.PausedAt
+	}
+	return nil
 }
 
 // The parameters of `ListSchedules`.
@@ -1895,7 +1913,7 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"=\n" +
 	"\x19DeleteScheduleSetResponse\x12 \n" +
-	"\adeleted\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\"\x9f\b\n" +
+	"\adeleted\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\"\xff\b\n" +
 	"\bSchedule\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x18\n" +
 	"\x02id\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12\x1a\n" +
@@ -1925,7 +1943,9 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\vlast_run_at\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\tlastRunAt\x12'\n" +
 	"\x0frecent_outcomes\x18\x17 \x03(\tR\x0erecentOutcomes\x12\x19\n" +
 	"\aversion\x18\x93\x02 \x01(\tR\aversion\x12\"\n" +
-	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\"\xe3\x01\n" +
+	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\x12$\n" +
+	"\tpaused_by\x18\xac\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\bpausedBy\x128\n" +
+	"\tpaused_at\x18\xad\x02 \x01(\v2\x1a.google.protobuf.TimestampR\bpausedAt\"\xe3\x01\n" +
 	"\x14ListSchedulesRequest\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\x96\x01\n" +
 	"\n" +
@@ -2068,34 +2088,35 @@ var file_corvo_v1_schedule_proto_depIdxs = []int32{
 	24, // 10: corvo.v1.Schedule.last_slot_at:type_name -> google.protobuf.Timestamp
 	24, // 11: corvo.v1.Schedule.buffered_slot_at:type_name -> google.protobuf.Timestamp
 	24, // 12: corvo.v1.Schedule.last_run_at:type_name -> google.protobuf.Timestamp
-	8,  // 13: corvo.v1.ListSchedulesResponse.schedules:type_name -> corvo.v1.Schedule
-	8,  // 14: corvo.v1.GetScheduleResponse.schedule:type_name -> corvo.v1.Schedule
-	24, // 15: corvo.v1.NextRunsResponse.runs:type_name -> google.protobuf.Timestamp
-	2,  // 16: corvo.v1.ScheduleService.PutSchedule:input_type -> corvo.v1.PutScheduleRequest
-	4,  // 17: corvo.v1.ScheduleService.DeclareSchedules:input_type -> corvo.v1.DeclareSchedulesRequest
-	6,  // 18: corvo.v1.ScheduleService.DeleteScheduleSet:input_type -> corvo.v1.DeleteScheduleSetRequest
-	9,  // 19: corvo.v1.ScheduleService.ListSchedules:input_type -> corvo.v1.ListSchedulesRequest
-	11, // 20: corvo.v1.ScheduleService.GetSchedule:input_type -> corvo.v1.GetScheduleRequest
-	13, // 21: corvo.v1.ScheduleService.DeleteSchedule:input_type -> corvo.v1.DeleteScheduleRequest
-	15, // 22: corvo.v1.ScheduleService.PauseSchedule:input_type -> corvo.v1.PauseScheduleRequest
-	17, // 23: corvo.v1.ScheduleService.ResumeSchedule:input_type -> corvo.v1.ResumeScheduleRequest
-	19, // 24: corvo.v1.ScheduleService.RunSchedule:input_type -> corvo.v1.RunScheduleRequest
-	21, // 25: corvo.v1.ScheduleService.NextRuns:input_type -> corvo.v1.NextRunsRequest
-	3,  // 26: corvo.v1.ScheduleService.PutSchedule:output_type -> corvo.v1.PutScheduleResponse
-	5,  // 27: corvo.v1.ScheduleService.DeclareSchedules:output_type -> corvo.v1.DeclareSchedulesResponse
-	7,  // 28: corvo.v1.ScheduleService.DeleteScheduleSet:output_type -> corvo.v1.DeleteScheduleSetResponse
-	10, // 29: corvo.v1.ScheduleService.ListSchedules:output_type -> corvo.v1.ListSchedulesResponse
-	12, // 30: corvo.v1.ScheduleService.GetSchedule:output_type -> corvo.v1.GetScheduleResponse
-	14, // 31: corvo.v1.ScheduleService.DeleteSchedule:output_type -> corvo.v1.DeleteScheduleResponse
-	16, // 32: corvo.v1.ScheduleService.PauseSchedule:output_type -> corvo.v1.PauseScheduleResponse
-	18, // 33: corvo.v1.ScheduleService.ResumeSchedule:output_type -> corvo.v1.ResumeScheduleResponse
-	20, // 34: corvo.v1.ScheduleService.RunSchedule:output_type -> corvo.v1.RunScheduleResponse
-	22, // 35: corvo.v1.ScheduleService.NextRuns:output_type -> corvo.v1.NextRunsResponse
-	26, // [26:36] is the sub-list for method output_type
-	16, // [16:26] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	24, // 13: corvo.v1.Schedule.paused_at:type_name -> google.protobuf.Timestamp
+	8,  // 14: corvo.v1.ListSchedulesResponse.schedules:type_name -> corvo.v1.Schedule
+	8,  // 15: corvo.v1.GetScheduleResponse.schedule:type_name -> corvo.v1.Schedule
+	24, // 16: corvo.v1.NextRunsResponse.runs:type_name -> google.protobuf.Timestamp
+	2,  // 17: corvo.v1.ScheduleService.PutSchedule:input_type -> corvo.v1.PutScheduleRequest
+	4,  // 18: corvo.v1.ScheduleService.DeclareSchedules:input_type -> corvo.v1.DeclareSchedulesRequest
+	6,  // 19: corvo.v1.ScheduleService.DeleteScheduleSet:input_type -> corvo.v1.DeleteScheduleSetRequest
+	9,  // 20: corvo.v1.ScheduleService.ListSchedules:input_type -> corvo.v1.ListSchedulesRequest
+	11, // 21: corvo.v1.ScheduleService.GetSchedule:input_type -> corvo.v1.GetScheduleRequest
+	13, // 22: corvo.v1.ScheduleService.DeleteSchedule:input_type -> corvo.v1.DeleteScheduleRequest
+	15, // 23: corvo.v1.ScheduleService.PauseSchedule:input_type -> corvo.v1.PauseScheduleRequest
+	17, // 24: corvo.v1.ScheduleService.ResumeSchedule:input_type -> corvo.v1.ResumeScheduleRequest
+	19, // 25: corvo.v1.ScheduleService.RunSchedule:input_type -> corvo.v1.RunScheduleRequest
+	21, // 26: corvo.v1.ScheduleService.NextRuns:input_type -> corvo.v1.NextRunsRequest
+	3,  // 27: corvo.v1.ScheduleService.PutSchedule:output_type -> corvo.v1.PutScheduleResponse
+	5,  // 28: corvo.v1.ScheduleService.DeclareSchedules:output_type -> corvo.v1.DeclareSchedulesResponse
+	7,  // 29: corvo.v1.ScheduleService.DeleteScheduleSet:output_type -> corvo.v1.DeleteScheduleSetResponse
+	10, // 30: corvo.v1.ScheduleService.ListSchedules:output_type -> corvo.v1.ListSchedulesResponse
+	12, // 31: corvo.v1.ScheduleService.GetSchedule:output_type -> corvo.v1.GetScheduleResponse
+	14, // 32: corvo.v1.ScheduleService.DeleteSchedule:output_type -> corvo.v1.DeleteScheduleResponse
+	16, // 33: corvo.v1.ScheduleService.PauseSchedule:output_type -> corvo.v1.PauseScheduleResponse
+	18, // 34: corvo.v1.ScheduleService.ResumeSchedule:output_type -> corvo.v1.ResumeScheduleResponse
+	20, // 35: corvo.v1.ScheduleService.RunSchedule:output_type -> corvo.v1.RunScheduleResponse
+	22, // 36: corvo.v1.ScheduleService.NextRuns:output_type -> corvo.v1.NextRunsResponse
+	27, // [27:37] is the sub-list for method output_type
+	17, // [17:27] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_schedule_proto_init() }

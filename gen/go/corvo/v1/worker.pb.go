@@ -5920,6 +5920,52 @@ func (x *ErrorDetail) GetRetryAfterMs() uint32 {
 	return 0
 }
 
+// A further detail of the error `SETTING_CHANGED`, unless the setting was deleted.
+type SettingConflict struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The version whose values the error's message lists. Send it as `expected_version` to replace them.
+	Version       string `protobuf:"bytes,1,opt,name=version,proto3" json:"version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettingConflict) Reset() {
+	*x = SettingConflict{}
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettingConflict) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettingConflict) ProtoMessage() {}
+
+func (x *SettingConflict) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettingConflict.ProtoReflect.Descriptor instead.
+func (*SettingConflict) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *SettingConflict) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
 // The batch that contains a job, or that enqueued it as a callback.
 type JobBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5933,7 +5979,7 @@ type JobBatch struct {
 
 func (x *JobBatch) Reset() {
 	*x = JobBatch{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	mi := &file_corvo_v1_worker_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5945,7 +5991,7 @@ func (x *JobBatch) String() string {
 func (*JobBatch) ProtoMessage() {}
 
 func (x *JobBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	mi := &file_corvo_v1_worker_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5958,7 +6004,7 @@ func (x *JobBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBatch.ProtoReflect.Descriptor instead.
 func (*JobBatch) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{48}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *JobBatch) GetId() string {
@@ -5994,7 +6040,7 @@ type BatchCounts struct {
 
 func (x *BatchCounts) Reset() {
 	*x = BatchCounts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[49]
+	mi := &file_corvo_v1_worker_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6006,7 +6052,7 @@ func (x *BatchCounts) String() string {
 func (*BatchCounts) ProtoMessage() {}
 
 func (x *BatchCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[49]
+	mi := &file_corvo_v1_worker_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6019,7 +6065,7 @@ func (x *BatchCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchCounts.ProtoReflect.Descriptor instead.
 func (*BatchCounts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{49}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *BatchCounts) GetTotal() uint32 {
@@ -6611,7 +6657,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vErrorDetail\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05field\x18\x02 \x01(\tR\x05field\x12$\n" +
-	"\x0eretry_after_ms\x18\x03 \x01(\rR\fretryAfterMs\"Y\n" +
+	"\x0eretry_after_ms\x18\x03 \x01(\rR\fretryAfterMs\"+\n" +
+	"\x0fSettingConflict\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\tR\aversion\"Y\n" +
 	"\bJobBatch\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12-\n" +
 	"\x06counts\x18\x02 \x01(\v2\x15.corvo.v1.BatchCountsR\x06counts:\x06\x9a\xb5\x18\x02\b\x01\"\xc1\x01\n" +
@@ -6698,7 +6746,7 @@ func file_corvo_v1_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
 var file_corvo_v1_worker_proto_goTypes = []any{
 	(EnqueueOutcome)(0),             // 0: corvo.v1.EnqueueOutcome
 	(AckOutcome)(0),                 // 1: corvo.v1.AckOutcome
@@ -6752,13 +6800,14 @@ var file_corvo_v1_worker_proto_goTypes = []any{
 	(*GetServerInfoRequest)(nil),    // 49: corvo.v1.GetServerInfoRequest
 	(*GetServerInfoResponse)(nil),   // 50: corvo.v1.GetServerInfoResponse
 	(*ErrorDetail)(nil),             // 51: corvo.v1.ErrorDetail
-	(*JobBatch)(nil),                // 52: corvo.v1.JobBatch
-	(*BatchCounts)(nil),             // 53: corvo.v1.BatchCounts
-	nil,                             // 54: corvo.v1.HeartbeatRequest.JobsEntry
-	nil,                             // 55: corvo.v1.HeartbeatResponse.JobsEntry
-	(*Flow)(nil),                    // 56: corvo.v1.Flow
-	(*timestamppb.Timestamp)(nil),   // 57: google.protobuf.Timestamp
-	(*LimitReport)(nil),             // 58: corvo.v1.LimitReport
+	(*SettingConflict)(nil),         // 52: corvo.v1.SettingConflict
+	(*JobBatch)(nil),                // 53: corvo.v1.JobBatch
+	(*BatchCounts)(nil),             // 54: corvo.v1.BatchCounts
+	nil,                             // 55: corvo.v1.HeartbeatRequest.JobsEntry
+	nil,                             // 56: corvo.v1.HeartbeatResponse.JobsEntry
+	(*Flow)(nil),                    // 57: corvo.v1.Flow
+	(*timestamppb.Timestamp)(nil),   // 58: google.protobuf.Timestamp
+	(*LimitReport)(nil),             // 59: corvo.v1.LimitReport
 }
 var file_corvo_v1_worker_proto_depIdxs = []int32{
 	7,  // 0: corvo.v1.Chain.steps:type_name -> corvo.v1.ChainStep
@@ -6766,38 +6815,38 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	7,  // 2: corvo.v1.Chain.on_exit:type_name -> corvo.v1.ChainStep
 	8,  // 3: corvo.v1.ChainStep.options:type_name -> corvo.v1.JobOptions
 	4,  // 4: corvo.v1.JobOptions.agent:type_name -> corvo.v1.AgentConfig
-	56, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
+	57, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
 	4,  // 6: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
-	57, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	52, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
+	58, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	53, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
 	6,  // 9: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
-	56, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
+	57, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
 	14, // 11: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
 	9,  // 12: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
 	12, // 13: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
 	8,  // 14: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
 	14, // 15: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
 	0,  // 16: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	57, // 17: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	58, // 17: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
 	32, // 18: corvo.v1.FetchRequest.job_defaults:type_name -> corvo.v1.JobDefaults
 	5,  // 19: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
-	56, // 20: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
-	52, // 21: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
+	57, // 20: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
+	53, // 21: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
 	35, // 22: corvo.v1.FetchResponse.undoing:type_name -> corvo.v1.Undoing
 	9,  // 23: corvo.v1.FetchResponse.options:type_name -> corvo.v1.EnqueueRequest
 	32, // 24: corvo.v1.FetchBatchRequest.job_defaults:type_name -> corvo.v1.JobDefaults
 	5,  // 25: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
-	56, // 26: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
-	52, // 27: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
+	57, // 26: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
+	53, // 27: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
 	35, // 28: corvo.v1.FetchBatchJob.undoing:type_name -> corvo.v1.Undoing
 	9,  // 29: corvo.v1.FetchBatchJob.options:type_name -> corvo.v1.EnqueueRequest
 	20, // 30: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
 	22, // 31: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
 	24, // 32: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
-	58, // 33: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
+	59, // 33: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
 	22, // 34: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
 	24, // 35: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
-	58, // 36: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
+	59, // 36: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
 	26, // 37: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
 	1,  // 38: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
 	26, // 39: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
@@ -6813,23 +6862,23 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	34, // 49: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
 	34, // 50: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
 	34, // 51: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
-	58, // 52: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
+	59, // 52: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
 	2,  // 53: corvo.v1.FailRequest.reason:type_name -> corvo.v1.FailureReason
-	57, // 54: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
+	58, // 54: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
 	22, // 55: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
 	9,  // 56: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	58, // 57: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
+	59, // 57: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
 	0,  // 58: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	58, // 59: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
+	59, // 59: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
 	24, // 60: corvo.v1.ReleaseRequest.artifacts:type_name -> corvo.v1.JobArtifact
 	22, // 61: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
-	54, // 62: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
+	55, // 62: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
 	43, // 63: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
-	57, // 64: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	58, // 64: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
 	3,  // 65: corvo.v1.HeartbeatJobResponse.stop:type_name -> corvo.v1.StopCause
-	55, // 66: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
-	57, // 67: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	53, // 68: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
+	56, // 66: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
+	58, // 67: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	54, // 68: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
 	42, // 69: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
 	45, // 70: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
 	9,  // 71: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
@@ -6888,7 +6937,7 @@ func file_corvo_v1_worker_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_worker_proto_rawDesc), len(file_corvo_v1_worker_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   52,
+			NumMessages:   53,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,6 +1,7 @@
 import datetime
 
 from corvo.options.v1 import options_pb2 as _options_pb2
+from corvo.v1 import hold_pb2 as _hold_pb2
 from corvo.v1 import job_pb2 as _job_pb2
 from corvo.v1 import search_pb2 as _search_pb2
 from google.api import annotations_pb2 as _annotations_pb2
@@ -94,7 +95,7 @@ class PreviewBulkRequest(_message.Message):
     def __init__(self, action: _Optional[str] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., force: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class PreviewBulkResponse(_message.Message):
-    __slots__ = ("count", "eligible", "token", "expires_at", "groups", "sample", "log_index", "damaged_job_ids", "error_messages")
+    __slots__ = ("count", "eligible", "token", "expires_at", "groups", "sample", "log_index", "damaged_job_ids", "error_messages", "holds")
     COUNT_FIELD_NUMBER: _ClassVar[int]
     ELIGIBLE_FIELD_NUMBER: _ClassVar[int]
     TOKEN_FIELD_NUMBER: _ClassVar[int]
@@ -104,6 +105,7 @@ class PreviewBulkResponse(_message.Message):
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     DAMAGED_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     ERROR_MESSAGES_FIELD_NUMBER: _ClassVar[int]
+    HOLDS_FIELD_NUMBER: _ClassVar[int]
     count: int
     eligible: int
     token: str
@@ -113,7 +115,16 @@ class PreviewBulkResponse(_message.Message):
     log_index: int
     damaged_job_ids: _containers.RepeatedScalarFieldContainer[str]
     error_messages: _containers.RepeatedCompositeFieldContainer[BulkErrorMessage]
-    def __init__(self, count: _Optional[int] = ..., eligible: _Optional[int] = ..., token: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., groups: _Optional[_Iterable[_Union[BulkGroup, _Mapping]]] = ..., sample: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ..., error_messages: _Optional[_Iterable[_Union[BulkErrorMessage, _Mapping]]] = ...) -> None: ...
+    holds: _containers.RepeatedCompositeFieldContainer[BulkHold]
+    def __init__(self, count: _Optional[int] = ..., eligible: _Optional[int] = ..., token: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., groups: _Optional[_Iterable[_Union[BulkGroup, _Mapping]]] = ..., sample: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ..., error_messages: _Optional[_Iterable[_Union[BulkErrorMessage, _Mapping]]] = ..., holds: _Optional[_Iterable[_Union[BulkHold, _Mapping]]] = ...) -> None: ...
+
+class BulkHold(_message.Message):
+    __slots__ = ("hold", "count")
+    HOLD_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    hold: _hold_pb2.Hold
+    count: int
+    def __init__(self, hold: _Optional[_Union[_hold_pb2.Hold, _Mapping]] = ..., count: _Optional[int] = ...) -> None: ...
 
 class BulkErrorMessage(_message.Message):
     __slots__ = ("message", "count")

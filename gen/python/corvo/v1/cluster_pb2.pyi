@@ -406,7 +406,7 @@ class ListWorkersResponse(_message.Message):
     def __init__(self, workers: _Optional[_Iterable[_Union[Worker, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class Worker(_message.Message):
-    __slots__ = ("id", "hostname", "queues", "last_heartbeat", "started_at", "active", "sdk", "sdk_version", "slots", "order", "capabilities", "version", "job_ids", "patterns", "offline", "pause_id")
+    __slots__ = ("id", "hostname", "queues", "last_heartbeat", "started_at", "active", "sdk", "sdk_version", "slots", "order", "capabilities", "version", "job_ids", "patterns", "offline", "pause_id", "paused_by", "paused_at")
     ID_FIELD_NUMBER: _ClassVar[int]
     HOSTNAME_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
@@ -423,6 +423,8 @@ class Worker(_message.Message):
     PATTERNS_FIELD_NUMBER: _ClassVar[int]
     OFFLINE_FIELD_NUMBER: _ClassVar[int]
     PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_BY_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_AT_FIELD_NUMBER: _ClassVar[int]
     id: str
     hostname: str
     queues: str
@@ -439,7 +441,9 @@ class Worker(_message.Message):
     patterns: _containers.RepeatedScalarFieldContainer[str]
     offline: bool
     pause_id: str
-    def __init__(self, id: _Optional[str] = ..., hostname: _Optional[str] = ..., queues: _Optional[str] = ..., last_heartbeat: _Optional[str] = ..., started_at: _Optional[str] = ..., active: _Optional[int] = ..., sdk: _Optional[str] = ..., sdk_version: _Optional[str] = ..., slots: _Optional[int] = ..., order: _Optional[str] = ..., capabilities: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., patterns: _Optional[_Iterable[str]] = ..., offline: _Optional[bool] = ..., pause_id: _Optional[str] = ...) -> None: ...
+    paused_by: str
+    paused_at: _timestamp_pb2.Timestamp
+    def __init__(self, id: _Optional[str] = ..., hostname: _Optional[str] = ..., queues: _Optional[str] = ..., last_heartbeat: _Optional[str] = ..., started_at: _Optional[str] = ..., active: _Optional[int] = ..., sdk: _Optional[str] = ..., sdk_version: _Optional[str] = ..., slots: _Optional[int] = ..., order: _Optional[str] = ..., capabilities: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., patterns: _Optional[_Iterable[str]] = ..., offline: _Optional[bool] = ..., pause_id: _Optional[str] = ..., paused_by: _Optional[str] = ..., paused_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class QuietWorkerRequest(_message.Message):
     __slots__ = ("id", "request_id", "validate_only")

@@ -20,7 +20,7 @@ from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x13\x63orvo/v1/hold.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xee\x01\n\x04Hold\x12\x18\n\x02id\x18\x01 \x01(\tB\x08\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12.\n\x04kind\x18\x02 \x01(\x0e\x32\x12.corvo.v1.HoldKindB\x06\x8a\xb5\x18\x02\x18\x01R\x04kind\x12\x16\n\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n\x04step\x18\x04 \x01(\tR\x04step\x12\x16\n\x06policy\x18\x05 \x01(\tR\x06policy\x12\x1d\n\namount_usd\x18\x06 \x01(\x01R\tamountUsd\x12\x39\n\ncreated_at\x18\x07 \x01(\x0b\x32\x1a.google.protobuf.TimestampR\tcreatedAt*\x88\x03\n\x08HoldKind\x12\x19\n\x15HOLD_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12HOLD_KIND_OPERATOR\x10\x01\x12\x15\n\x11HOLD_KIND_HANDLER\x10\x02\x12\x14\n\x10HOLD_KIND_POLICY\x10\x03\x12\x1c\n\x18HOLD_KIND_MAX_ITERATIONS\x10\x04\x12\x16\n\x12HOLD_KIND_MAX_COST\x10\x05\x12\x14\n\x10HOLD_KIND_BUDGET\x10\x06\x12\x18\n\x14HOLD_KIND_JOB_BUDGET\x10\x07\x12\x19\n\x15HOLD_KIND_RESERVATION\x10\x08\x12\x1b\n\x17HOLD_KIND_UNKNOWN_LIMIT\x10\t\x12\x1d\n\x19HOLD_KIND_FAILED_SEQUENCE\x10\n\x12\x16\n\x12HOLD_KIND_QUESTION\x10\x0b\x12\x16\n\x12HOLD_KIND_REJECTED\x10\x0c\x12\x16\n\x12HOLD_KIND_IMPORTED\x10\r\x12\x17\n\x13HOLD_KIND_UNDELETED\x10\x0f\x42)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x13\x63orvo/v1/hold.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8d\x02\n\x04Hold\x12\x18\n\x02id\x18\x01 \x01(\tB\x08\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12.\n\x04kind\x18\x02 \x01(\x0e\x32\x12.corvo.v1.HoldKindB\x06\x8a\xb5\x18\x02\x18\x01R\x04kind\x12\x16\n\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n\x04step\x18\x04 \x01(\tR\x04step\x12\x16\n\x06policy\x18\x05 \x01(\tR\x06policy\x12\x1d\n\namount_usd\x18\x06 \x01(\x01R\tamountUsd\x12\x39\n\ncreated_at\x18\x07 \x01(\x0b\x32\x1a.google.protobuf.TimestampR\tcreatedAt\x12\x1d\n\x05\x61\x63tor\x18\xac\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x05\x61\x63tor*\x88\x03\n\x08HoldKind\x12\x19\n\x15HOLD_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12HOLD_KIND_OPERATOR\x10\x01\x12\x15\n\x11HOLD_KIND_HANDLER\x10\x02\x12\x14\n\x10HOLD_KIND_POLICY\x10\x03\x12\x1c\n\x18HOLD_KIND_MAX_ITERATIONS\x10\x04\x12\x16\n\x12HOLD_KIND_MAX_COST\x10\x05\x12\x14\n\x10HOLD_KIND_BUDGET\x10\x06\x12\x18\n\x14HOLD_KIND_JOB_BUDGET\x10\x07\x12\x19\n\x15HOLD_KIND_RESERVATION\x10\x08\x12\x1b\n\x17HOLD_KIND_UNKNOWN_LIMIT\x10\t\x12\x1d\n\x19HOLD_KIND_FAILED_SEQUENCE\x10\n\x12\x16\n\x12HOLD_KIND_QUESTION\x10\x0b\x12\x16\n\x12HOLD_KIND_REJECTED\x10\x0c\x12\x16\n\x12HOLD_KIND_IMPORTED\x10\r\x12\x17\n\x13HOLD_KIND_UNDELETED\x10\x0f\x42)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -32,8 +32,10 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_HOLD'].fields_by_name['id']._serialized_options = b'\212\265\030\004\030\001@\001'
   _globals['_HOLD'].fields_by_name['kind']._options = None
   _globals['_HOLD'].fields_by_name['kind']._serialized_options = b'\212\265\030\002\030\001'
-  _globals['_HOLDKIND']._serialized_start=340
-  _globals['_HOLDKIND']._serialized_end=732
+  _globals['_HOLD'].fields_by_name['actor']._options = None
+  _globals['_HOLD'].fields_by_name['actor']._serialized_options = b'\212\265\030\002@\001'
+  _globals['_HOLDKIND']._serialized_start=371
+  _globals['_HOLDKIND']._serialized_end=763
   _globals['_HOLD']._serialized_start=99
-  _globals['_HOLD']._serialized_end=337
+  _globals['_HOLD']._serialized_end=368
 # @@protoc_insertion_point(module_scope)

@@ -44,7 +44,7 @@ HOLD_KIND_IMPORTED: HoldKind
 HOLD_KIND_UNDELETED: HoldKind
 
 class Hold(_message.Message):
-    __slots__ = ("id", "kind", "reason", "step", "policy", "amount_usd", "created_at")
+    __slots__ = ("id", "kind", "reason", "step", "policy", "amount_usd", "created_at", "actor")
     ID_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
@@ -52,6 +52,7 @@ class Hold(_message.Message):
     POLICY_FIELD_NUMBER: _ClassVar[int]
     AMOUNT_USD_FIELD_NUMBER: _ClassVar[int]
     CREATED_AT_FIELD_NUMBER: _ClassVar[int]
+    ACTOR_FIELD_NUMBER: _ClassVar[int]
     id: str
     kind: HoldKind
     reason: str
@@ -59,4 +60,5 @@ class Hold(_message.Message):
     policy: str
     amount_usd: float
     created_at: _timestamp_pb2.Timestamp
-    def __init__(self, id: _Optional[str] = ..., kind: _Optional[_Union[HoldKind, str]] = ..., reason: _Optional[str] = ..., step: _Optional[str] = ..., policy: _Optional[str] = ..., amount_usd: _Optional[float] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    actor: str
+    def __init__(self, id: _Optional[str] = ..., kind: _Optional[_Union[HoldKind, str]] = ..., reason: _Optional[str] = ..., step: _Optional[str] = ..., policy: _Optional[str] = ..., amount_usd: _Optional[float] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., actor: _Optional[str] = ...) -> None: ...

@@ -70,7 +70,7 @@ class Limit(_message.Message):
     def __init__(self, name: _Optional[str] = ..., queues: _Optional[_Iterable[str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., open_keys: _Optional[int] = ..., full_keys: _Optional[int] = ..., paused_keys: _Optional[int] = ..., starts: _Optional[int] = ..., burst_is_set: _Optional[bool] = ..., patterns: _Optional[_Iterable[str]] = ..., breaker: _Optional[bool] = ..., breaker_failures: _Optional[int] = ..., breaker_give_up_ms: _Optional[int] = ..., tripped_keys: _Optional[int] = ..., version: _Optional[str] = ...) -> None: ...
 
 class LimitKey(_message.Message):
-    __slots__ = ("key", "state", "concurrency", "rate", "period_ms", "burst", "overridden", "units_used", "pending", "opens_at", "holders", "own", "breaker", "version", "pause_id")
+    __slots__ = ("key", "state", "concurrency", "rate", "period_ms", "burst", "overridden", "units_used", "pending", "opens_at", "holders", "own", "breaker", "version", "pause_id", "paused_by", "paused_at")
     KEY_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -86,6 +86,8 @@ class LimitKey(_message.Message):
     BREAKER_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     PAUSE_ID_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_BY_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_AT_FIELD_NUMBER: _ClassVar[int]
     key: str
     state: LimitKeyState
     concurrency: int
@@ -101,7 +103,9 @@ class LimitKey(_message.Message):
     breaker: BreakerStatus
     version: str
     pause_id: str
-    def __init__(self, key: _Optional[str] = ..., state: _Optional[_Union[LimitKeyState, str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., overridden: _Optional[bool] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., opens_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[LimitHolder, _Mapping]]] = ..., own: _Optional[_Union[LimitOverride, _Mapping]] = ..., breaker: _Optional[_Union[BreakerStatus, _Mapping]] = ..., version: _Optional[str] = ..., pause_id: _Optional[str] = ...) -> None: ...
+    paused_by: str
+    paused_at: _timestamp_pb2.Timestamp
+    def __init__(self, key: _Optional[str] = ..., state: _Optional[_Union[LimitKeyState, str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., overridden: _Optional[bool] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., opens_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[LimitHolder, _Mapping]]] = ..., own: _Optional[_Union[LimitOverride, _Mapping]] = ..., breaker: _Optional[_Union[BreakerStatus, _Mapping]] = ..., version: _Optional[str] = ..., pause_id: _Optional[str] = ..., paused_by: _Optional[str] = ..., paused_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class BreakerStatus(_message.Message):
     __slots__ = ("failures", "tripped_at", "error", "next_probe_at", "probes", "gives_up_at", "recovery_units")

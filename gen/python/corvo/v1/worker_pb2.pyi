@@ -1077,6 +1077,12 @@ class ErrorDetail(_message.Message):
     retry_after_ms: int
     def __init__(self, reason: _Optional[str] = ..., field: _Optional[str] = ..., retry_after_ms: _Optional[int] = ...) -> None: ...
 
+class SettingConflict(_message.Message):
+    __slots__ = ("version",)
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    version: str
+    def __init__(self, version: _Optional[str] = ...) -> None: ...
+
 class JobBatch(_message.Message):
     __slots__ = ("id", "counts")
     ID_FIELD_NUMBER: _ClassVar[int]

@@ -397,7 +397,7 @@ export const methods = {
   ]},
   holdJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/hold","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
-    {"name":"note","kind":"text","help":["An explanation of why you are making the change.","It is recorded in the audit log, and its first 256 bytes appear as the reason in the job's event."]},
+    {"name":"note","kind":"text","help":["An explanation of why you are making the change.","It is recorded in the audit log, and its first 256 bytes appear as the reason of the hold and in the job's event."]},
     {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Holds the job only if it is in one of these states, and fails with WRONG_STATE otherwise."]},
   ]},
   approveJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/approve","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[

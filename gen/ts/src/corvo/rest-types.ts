@@ -402,6 +402,8 @@ export interface Worker {
   patterns?: string[];
   offline?: boolean;
   pause_id?: string;
+  paused_by?: string;
+  paused_at?: string;
 }
 
 export interface QuietWorkerResponse {
@@ -923,6 +925,7 @@ export interface PreviewBulkResponse {
   log_index?: number;
   damaged_job_ids?: string[];
   error_messages?: BulkErrorMessage[];
+  holds?: BulkHold[];
 }
 
 export interface BulkTask {
@@ -1013,6 +1016,8 @@ export interface LimitKey {
   breaker?: BreakerStatus;
   version?: string;
   pause_id?: string;
+  paused_by?: string;
+  paused_at?: string;
 }
 
 export interface ListLimitKeysResponse {
@@ -1158,6 +1163,8 @@ export interface Schedule {
   recent_outcomes?: string[];
   version?: string;
   pause_id?: string;
+  paused_by?: string;
+  paused_at?: string;
 }
 
 export interface DeleteScheduleResponse {
@@ -1636,6 +1643,7 @@ export interface Hold {
   policy?: string;
   amount_usd?: number;
   created_at?: string;
+  actor?: string;
 }
 
 export interface JobBatch {
@@ -1748,6 +1756,11 @@ export interface BulkGroup {
 
 export interface BulkErrorMessage {
   message: string;
+  count: number;
+}
+
+export interface BulkHold {
+  hold?: Hold;
   count: number;
 }
 

@@ -27,8 +27,9 @@ function form(queue: string, errors: ConnectError[]) {
     return { message: undefined };
   };
   const call = { method: WorkerService.method.enqueue, input: { queue }, command: "" };
+  const unanswered = new Map<string, string>();
   async function press(): Promise<unknown> {
-    const outcome = send({ unary } as unknown as Transport, call).catch((cause: unknown) => cause);
+    const outcome = send({ unary } as unknown as Transport, call, unanswered).catch((cause: unknown) => cause);
     await vi.runAllTimersAsync();
     return await outcome;
   }

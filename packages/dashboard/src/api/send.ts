@@ -1,5 +1,5 @@
-// Sends the dashboard's changes. Every change goes through here, so that it takes effect once, however often the user
-// asks for it while it is in flight or after its response was lost.
+// Sends the dashboard's changes. Every change goes through here, so that one press of a button takes effect once,
+// however often its request has to be sent.
 import { create, type DescMessage, type MessageInitShape, toJsonString } from "@bufbuild/protobuf";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import type { Call } from "./call.js";
@@ -12,34 +12,33 @@ const resendDelaysMs = [200, 1000];
 
 /** The requests in flight, by their content. */
 const inFlight = new Set<string>();
-/** The IDs of requests that may or may not have taken effect, by their content. */
-const unanswered = new Map<string, { requestId: string; subject: string }>();
 
 const contentOf = ({ method, input }: Call): string =>
   `${method.name} ${toJsonString(method.input, create(method.input, input))}`;
-
-/** Names the object that a request changes, which is its first field. */
-const subjectOf = ({ method, input }: Call): string =>
-  `${method.parent.name} ${(input as Record<string, unknown>)[method.input.fields[0]?.localName]}`;
 
 /** Reports whether the server recognizes this request when it is sent again. */
 export const isRepeatable = ({ method }: Pick<Call, "method">): boolean => "requestId" in method.input.field;
 
 export const isInFlight = (call: Call): boolean => inFlight.has(contentOf(call));
 
-/** Sends a change. If an equal one has had no response, this is another attempt of that one. */
-export async function send<Response>(transport: Transport, call: Call<Response>): Promise<Response> {
+/** The IDs of a dialog's requests that may or may not have taken effect, by their content. */
+export type Unanswered = Map<string, string>;
+
+/** Sends a change under a new request ID, unless it repeats one of the `unanswered` requests. */
+export async function send<Response>(
+  transport: Transport,
+  call: Call<Response>,
+  unanswered?: Unanswered,
+): Promise<Response> {
   const content = contentOf(call);
-  const subject = subjectOf(call);
-  const requestId = call.onceFor ?? unanswered.get(content)?.requestId ?? randomId();
+  const requestId = call.onceFor ?? unanswered?.get(content) ?? randomId();
   inFlight.add(content);
   try {
     const response = await sendUntilAnswered(transport, call, requestId);
-    // Pausing a queue after it was resumed is a new wish, even if an earlier pause had no response.
-    for (const [other, request] of unanswered) if (request.subject === subject) unanswered.delete(other);
+    unanswered?.delete(content);
     return response as Response;
   } catch (cause) {
-    if (isOutcomeUnknown(cause)) unanswered.set(content, { requestId, subject });
+    if (isOutcomeUnknown(cause)) unanswered?.set(content, requestId);
     throw cause;
   } finally {
     inFlight.delete(content);

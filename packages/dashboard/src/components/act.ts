@@ -1,10 +1,10 @@
 // The hook with which components send a change to the server, and report its outcome to the user.
 import { useQuery, useTransport } from "@connectrpc/connect-query";
 import { useQueryClient } from "@tanstack/react-query";
-import { useCallback } from "react";
+import { useCallback, useRef } from "react";
 import type { Call } from "../api/call.js";
 import { describeError, isOutcomeUnknown } from "../api/errors.js";
-import { isInFlight, isRepeatable, send } from "../api/send.js";
+import { isInFlight, isRepeatable, send, type Unanswered } from "../api/send.js";
 import { type ToastOptions, toast } from "./toast.js";
 
 export function showError(cause: unknown): void {
@@ -27,9 +27,9 @@ export interface Acted<Response> {
 }
 
 /** Reports a failed change. Without a response, it says whether the user can safely try again. */
-export function showFailure(call: Call, cause: unknown): void {
+export function showFailure(cause: unknown, isSafeToRepeat: boolean): void {
   if (!isOutcomeUnknown(cause)) return showError(cause);
-  const next = isRepeatable(call) ? "You can try again: it will not be applied twice." : "Check before you try again.";
+  const next = isSafeToRepeat ? "You can try again: it will not be applied twice." : "Check before you try again.";
   toast({ text: `The server did not respond, so the change may have been applied. ${next}`, failed: true });
 }
 
@@ -45,8 +45,18 @@ export function useRefresh(): () => void {
 /**
  * Returns a function that sends a write request, shows the result in a toast and refetches the visible data. It
  * resolves with false if the request failed, or if an equal one is still in flight.
+ *
+ * Each press is a new wish. A queue that the user pauses again must be paused, whatever became of the first request.
  */
-export function useAct() {
+export const useAct = () => useSending();
+
+/**
+ * Like `useAct`, for a control that adds something or acts on the jobs that it has counted. While it stays on the screen,
+ * pressing its button again after a lost response only fetches the outcome of the first press.
+ */
+export const useActOnce = () => useSending(useRef<Unanswered>(new Map()).current);
+
+function useSending(unanswered?: Unanswered) {
   const transport = useTransport();
   const refresh = useRefresh();
   return useCallback(
@@ -55,9 +65,9 @@ export function useAct() {
       let response: Response;
       try {
         if (isInFlight(call)) return false;
-        response = await send(transport, call);
+        response = await send(transport, call, unanswered);
       } catch (cause) {
-        if (!acted.handles?.(cause)) showFailure(call, cause);
+        if (!acted.handles?.(cause)) showFailure(cause, unanswered !== undefined && isRepeatable(call));
         return false;
       } finally {
         refresh();
@@ -68,7 +78,7 @@ export function useAct() {
       toast({ text, undo, failed: isPartial?.(response), link: link?.(response) });
       return true;
     },
-    [transport, refresh],
+    [transport, refresh, unanswered],
   );
 }
 

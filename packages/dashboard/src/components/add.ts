@@ -2,7 +2,7 @@
 import { useState } from "react";
 import type { Call } from "../api/call.js";
 import { describeError } from "../api/errors.js";
-import { type Acted, useAct } from "./act.js";
+import { type Acted, useActOnce } from "./act.js";
 import { withVersion } from "./edit.js";
 
 /**
@@ -10,7 +10,7 @@ import { withVersion } from "./edit.js";
  * to. If the name is taken, `add` resolves with false, and `isTaken` is true until the name changes.
  */
 export function useAdd(name: string) {
-  const act = useAct();
+  const act = useActOnce();
   const [taken, setTaken] = useState<string>();
   const handles = (cause: unknown): boolean => {
     const exists = describeError(cause).reason === "ALREADY_EXISTS";

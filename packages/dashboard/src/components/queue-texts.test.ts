@@ -33,8 +33,8 @@ it("never calls a queue healthy that has an alert, or whose jobs are blocked or 
   const queue = create(QueueSchema, { name: "mail", dead: 300n, inPerSecond: 2, outPerSecond: 2 });
   const dying = create(ConditionSchema, { kind: ConditionKind.DYING, area: "queues", subject: "mail", jobs: 300n });
   const found = queueStatus(queue, nowMs, [dying]);
-  expect(found).toMatchObject({ text: "300 jobs died recently", needsAttention: true });
-  expect(queueStatus({ ...queue, paused: true }, nowMs, [dying]).text).toBe(`paused, ${found.text}`);
+  expect(found).toMatchObject({ text: "300 jobs still dead", needsAttention: true });
+  expect(queueStatus({ ...queue, paused: true }, nowMs, [dying]).text).toBe(`paused; ${found.text}`);
   expect(found.rank).toBeGreaterThan(queueStatus({ ...queue, paused: true, pending: 9n }, nowMs).rank);
   expect(queueStatus(queue, nowMs, [{ ...dying, subject: "other" }]).text).toBe("healthy");
   expect(status({ pending: 1n })).toBe("1 job blocked");

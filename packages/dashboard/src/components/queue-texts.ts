@@ -42,7 +42,7 @@ export function queueStatus(queue: Queue, nowMs: number, conditions: readonly Co
   };
   if (own.rank >= status.rank) return { ...own, needsAttention: true };
   // Operators often pause a queue because of a condition, so the condition must not hide the pause.
-  return { ...status, text: queue.paused ? `paused, ${status.text}` : status.text, needsAttention: true };
+  return { ...status, text: queue.paused ? `${own.text}; ${status.text}` : status.text, needsAttention: true };
 }
 
 const queueAreas = ["queues", "workers", "budgets"];
@@ -52,10 +52,14 @@ const labels: Partial<Record<Kind, (condition: Condition) => Label>> = {
   [Kind.NO_WORKER]: () => ({ text: "no workers", icon: "blocked", tone: "blocked", rank: 6 }),
   [Kind.WORKERS_CRASHING]: () => ({ text: "workers are crashing", icon: "dead", tone: "dead", rank: 5 }),
   [Kind.PARKED]: ({ jobs }) => ({ text: `${count(jobs, "workflow")} parked`, icon: "parked", tone: "parked", rank: 5 }),
-  [Kind.DYING]: ({ jobs }) => ({ text: `${count(jobs, "job")} died recently`, icon: "dead", tone: "dead", rank: 5 }),
+  [Kind.DYING]: ({ jobs }) => ({ text: `${count(jobs, "job")} still dead`, icon: "dead", tone: "dead", rank: 5 }),
   [Kind.GROWING]: () => ({ text: "backlog is growing", icon: "up", tone: "dead", rank: 4 }),
   [Kind.BUDGET_EXCEEDED]: () => ({ text: "over budget", icon: "cost", tone: "held", rank: 4 }),
 };
+
+/** Says who has paused a queue, when, and with which note. */
+export const pauseText = ({ why }: Queue, nowMs: number): string =>
+  why?.code === Code.QUEUE_PAUSED ? reasonText(why, nowMs).replace(/^queue /, "") : "paused";
 
 function statusFromNumbers(queue: Queue, nowMs: number): Label {
   const { paused, pending, active, held, retrying, why } = queue;
@@ -63,8 +67,7 @@ function statusFromNumbers(queue: Queue, nowMs: number): Label {
   const waitedMs = nowMs - (msOf(queue.oldestPendingAt) ?? nowMs);
   const isLate = waitedMs > longWaitMs;
   if (paused) {
-    const text = why?.code === Code.QUEUE_PAUSED ? reason.replace(/^queue /, "") : "paused";
-    return { text, icon: "pause", tone: "pending", rank: pending > 0n ? 3 : 1 };
+    return { text: pauseText(queue, nowMs), icon: "pause", tone: "pending", rank: pending > 0n ? 3 : 1 };
   }
   // Jobs that wait for dependencies count as pending, but are never the oldest pending job.
   if (pending > 0n && queue.oldestPendingAt === undefined)

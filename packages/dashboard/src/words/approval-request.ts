@@ -1,5 +1,6 @@
 // Summarizes what a held job is asking for.
 import type { Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import { msOf } from "./time.js";
 import { shown } from "./untrusted.js";
@@ -7,7 +8,10 @@ import { limitReached, payloadText } from "./why.js";
 
 /** Returns a title that says what a held job is asking for. */
 export function approvalRequestText(job: JobSummary): string {
-  const text = job.holdReason || summaryOf(job.payloadJson) || payloadText(job.payloadJson) || job.id;
+  const subject = summaryOf(job.payloadJson) || payloadText(job.payloadJson) || job.id;
+  // An operator's note can be the same for many jobs, so it does not replace the payload.
+  const isNote = job.holdReason !== "" && job.holds[0]?.kind === HoldKind.OPERATOR;
+  const text = isNote ? `${job.holdReason} · ${subject}` : job.holdReason || subject;
   const limit = limitReached(job);
   if (limit !== undefined) return `Continue ${limit}`;
   return text.charAt(0).toUpperCase() + text.slice(1);

@@ -22,8 +22,9 @@ const titles: Readonly<Record<HoldKind, string>> = {
 };
 
 /** Describes a hold. A worker can write any reason, so the text starts with the kind, which only the server sets. */
-export function holdText({ kind, policy, reason }: Hold): string {
-  return `${titles[kind] ?? "Held"}${policy && ` “${policy}”`}${reason && `: ${reason}`}`;
+export function holdText({ kind, policy, actor, reason }: Hold): string {
+  const title = actor ? `Held by the operator “${actor}”` : (titles[kind] ?? "Held");
+  return `${title}${policy && ` “${policy}”`}${reason && `: ${reason}`}`;
 }
 
 const outlooks: Readonly<Record<string, string>> = {

@@ -33,7 +33,8 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
       return `rate limited${left && ` for ${left}`}`;
     case Code.LIMIT: {
       const which = `limit ${reason.name}${reason.key && ` for ${reason.key}`}`;
-      if (detail === "paused") return `${which} is paused${left && ` for ${left}`}`;
+      if (detail === "paused")
+        return `${which} is paused${actor && ` by ${actor}`}${since && ` at ${since}`}${left && ` for ${left}`}`;
       if (detail === "tripped")
         return `${which} has tripped${since && ` at ${since}`}${left && `, next probe in ${left}`}`;
       if (detail === "recovering") return `${which} is recovering from an outage, ${exact(limit)} at a time for now`;

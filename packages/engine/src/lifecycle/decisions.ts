@@ -13,8 +13,9 @@ import type { Decision, HoldRules } from "../core/hold-rules.js";
 import { noteBytesMax } from "../core/limits.js";
 import { replacePayload } from "../core/memory.js";
 import type { State } from "../core/state.js";
-import { truncateText } from "../core/tables/bytes.js";
+import { textOf, truncateText } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
+import { eventReasonBytesMax } from "../core/tables/events.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import { endJob, settledState } from "./finish.js";
 import { addHold, continueAfterHold, eventDataOf, holdJob, holdsOf, removeHold, renewHolds, rulesOf } from "./holds.js";
@@ -46,7 +47,10 @@ function holdForOperator(s: State, c: Command): Refusal | undefined {
   const { row } = job;
   if (row < 0 || holdsOf(s, row).some((hold) => rulesOf(s, hold).needsDecision)) return cannotBe(job, "held");
   revokeLease(s, row, StopCause.HELD);
-  holdJob(s, row, { kind: HoldKind.OPERATOR });
+  // A bulk action gives its note to every job, so a hold keeps only as much of it as an event does.
+  const note = truncateText(c.bulkNote ?? job.request.noteBytes, eventReasonBytesMax);
+  const origin = s.level >= 2 ? { actor: s.events.actor, reason: textOf(note) } : {};
+  holdJob(s, row, { kind: HoldKind.OPERATOR, ...origin });
   s.events.setReason(job.request.noteBytes);
   if (s.needsResponse) respondWithStatus(s.out, "held");
   return undefined;

@@ -13,7 +13,7 @@ import { nextJobIn, type Queue, resumesAttempt } from "../core/tables/queues.js"
 import type { Worker } from "../core/tables/workers.js";
 import { nameFor, type Tenant } from "../core/tenant.js";
 import { explainHolds } from "./holds.js";
-import { pausableQueue, pauseIdOf, pauseIdOfQueue } from "./pauses.js";
+import { pausablePattern, pausableQueue, pauseIdOf, pauseIdOfQueue, pauseOf } from "./pauses.js";
 
 function findReasons(subject: ExplainSubject): Reason[] {
   const reasons: Reason[] = [];
@@ -243,7 +243,8 @@ function paused(subject: ExplainSubject, found: Reason[]): void {
   const { s, queue, name } = subject;
   if (!concerns(subject)) return;
   if (queue.pausedBy !== undefined) {
-    const { pattern, actor, atMs, reason } = queue.pausedBy;
+    const { pattern } = queue.pausedBy;
+    const { actor, atMs, reason } = pauseOf(s, pausablePattern(queue.namespace, pattern)) ?? queue.pausedBy;
     const namespace = name === queue.ownName ? "" : s.namespaceNames[queue.namespace];
     found.push({
       code: ReasonCode.queuePaused,
@@ -257,7 +258,10 @@ function paused(subject: ExplainSubject, found: Reason[]): void {
     });
   }
   if (!queue.paused) return;
-  const event = queue.pauseSeq < s.events.firstSeq ? undefined : s.events.record(queue.pauseSeq);
+  // A pause of engine level 1 is described only by its event, which a busy server soon drops.
+  const event =
+    pauseOf(s, pausableQueue(queue)) ??
+    (queue.pauseSeq < s.events.firstSeq ? undefined : s.events.record(queue.pauseSeq));
   const by =
     event === undefined ? "" : `${event.actor === "" ? "" : ` by ${event.actor}`} at ${formatTime(event.atMs)}`;
   found.push({

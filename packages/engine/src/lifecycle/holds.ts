@@ -23,7 +23,8 @@ import { ensure } from "../core/tables/invariant.js";
 import { JobState } from "../core/tables/job-table.js";
 
 /** The content of a hold. It gets a new ID unless it has one. */
-export type NewHold = Pick<Hold, "kind"> & Partial<Pick<Hold, "id" | "reason" | "step" | "policy" | "amountUsd">>;
+export type NewHold = Pick<Hold, "kind"> &
+  Partial<Pick<Hold, "id" | "reason" | "step" | "policy" | "amountUsd" | "actor">>;
 
 export function rulesOf(s: State, { kind }: NewHold): HoldRules {
   return s.registry.holdRules.get(kind)!;

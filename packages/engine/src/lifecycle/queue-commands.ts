@@ -75,7 +75,7 @@ function changeIfExists(
 export function pauseQueue(s: State, queue: Queue, note: string, event: number = EventType.queuePaused): void {
   s.touchQueue(queue);
   queue.paused = true;
-  notePause(s, pausableQueue(queue));
+  notePause(s, pausableQueue(queue), note);
   s.hash.mix(Hashed.paused, queue.serial, 1);
   s.emitQueueEvent(event, queue);
   queue.pauseSeq = s.events.lastSeq;

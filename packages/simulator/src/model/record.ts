@@ -197,7 +197,10 @@ export interface BulkTaskRecord {
 export type LimitRecord = NonNullable<ResponseOf<"putLimit">["limit"]>;
 
 export interface LimitKeyRecord
-  extends Omit<NonNullable<ResponseOf<"setLimitKey">["key"]>, "overridden" | "opensAtMs" | "holders" | "pauseId"> {
+  extends Omit<
+    NonNullable<ResponseOf<"setLimitKey">["key"]>,
+    "overridden" | "opensAtMs" | "holders" | "pauseId" | "pausedBy" | "pausedAtMs"
+  > {
   /** The sorted IDs of the running jobs. From ten jobs on, the list is empty, because the server may return any ten. */
   holders: string[];
 }

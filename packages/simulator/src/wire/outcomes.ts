@@ -129,7 +129,8 @@ function limitKey({ key }: ResponseOf<"setLimitKey">): Outcome {
 }
 
 export function keyRecordOf(given: NonNullable<ResponseOf<"setLimitKey">["key"]>): LimitKeyRecord {
-  const { overridden, opensAtMs: _opensAtMs, pauseId: _pauseId, holders, ...key } = given;
+  const { pauseId: _pauseId, pausedBy: _pausedBy, pausedAtMs: _pausedAtMs, ...modelled } = given;
+  const { overridden, opensAtMs: _opensAtMs, holders, ...key } = modelled;
   if (overridden !== (key.own !== undefined)) throw new Error(`"overridden" is wrong in ${JSON.stringify(given)}`);
   return { ...key, holders: holders.length < 10 ? holders.map(({ jobId }) => jobId).sort() : [] };
 }

@@ -16,6 +16,7 @@ export type {
   BulkAction,
   BulkErrorMessage,
   BulkGroup,
+  BulkHold,
   BulkItemOutcome,
   BulkPreview,
   BulkResult,

@@ -1109,7 +1109,10 @@ export interface AuditPage {
   total: number;
 }
 
-/** An audit log entry, which records a request that changed something or tried to. */
+/**
+ * An audit log entry, which records a request that was carried out or whose outcome is unknown. A request that
+ * was rejected without changing anything has none.
+ */
 export interface AuditEntry {
   /** The entry's number. Later entries have higher numbers. */
   id: number;
@@ -1530,7 +1533,7 @@ export interface HoldInfo {
   id: string;
   /** What has put the job on hold. */
   kind: HoldKind;
-  /** The question, or the reason for the hold. It can be empty. */
+  /** The question, the reason for the hold, or the note of the operator who has held the job. It can be empty. */
   reason: string;
   /** The name of the step, for the kinds `question` and `reservation`. */
   step: string;
@@ -1543,6 +1546,8 @@ export interface HoldInfo {
   amountUsd: number;
   /** When the hold began. */
   createdAt: Date | undefined;
+  /** Who has held the job, for the kind `operator`. */
+  actor: string;
 }
 
 /** The batch that contains a job, or that enqueued it as a callback. */
@@ -2106,6 +2111,11 @@ export interface BulkPreview {
    * one of them as the filter's `error_message` to select only its jobs.
    */
   errorMessages: BulkErrorMessage[];
+  /**
+   * For an approval or a rejection, the holds that it would decide. It lists up to 20 different holds of
+   * operators, and then up to 5 others.
+   */
+  holds: BulkHold[];
 }
 
 /** The matching jobs that share a queue, a state and the reason why they wait. */
@@ -2132,6 +2142,14 @@ export interface BulkErrorMessage {
    * The number of jobs. For a very large group, it covers only the jobs that could be counted within half a
    * second.
    */
+  count: number;
+}
+
+/** The eligible jobs whose holds have the same kind, actor and reason. */
+export interface BulkHold {
+  /** The hold of one of these jobs. */
+  hold: HoldInfo | undefined;
+  /** The number of jobs. */
   count: number;
 }
 
@@ -3073,7 +3091,7 @@ export interface CancelJobOptions extends ChangeOptions {
 export interface HoldJobOptions extends ChangeOptions {
   /**
    * An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes
-   * appear as the reason in the job's event. The maximum length is 4,096 characters.
+   * appear as the reason of the hold and in the job's event. The maximum length is 4,096 characters.
    */
   note?: string;
   /**

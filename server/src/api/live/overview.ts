@@ -38,8 +38,14 @@ export async function readOverview(deps: LiveDeps, call: Call, read: LongRead) {
     await read.end();
   }
   const groups = parts.includes("errors") ? recentErrorGroups(deps, call, errorGroupsMax + 1) : [];
-  const openGroups = groups.slice(0, errorGroupsMax).filter(isOpen);
-  const { total: openErrorGroups } = await withExamples({ deps, call, read }, openGroups, { max: 0 });
+  const queuesByName = new Map(queues.map((queue) => [queue.name, queue]));
+  const mayHaveFailedJobs = (group: ErrorGroupRecord): boolean => {
+    const queue = queuesByName.get(ownName(who, group.queue));
+    return (group.dead > 0 && queue?.dead !== 0) || (queue !== undefined && queue.parked > 0);
+  };
+  const openGroups = groups.slice(0, errorGroupsMax).filter((group) => isOpen(group) && mayHaveFailedJobs(group));
+  const counted = { max: 0, needsFailedJob: true };
+  const { total: openErrorGroups } = await withExamples({ deps, call, read }, openGroups, counted);
   // Conditions of one kind are next to each other after sorting.
   const shown = conditions.sort(bySeverity).filter(({ kind }, i, all) => all[i - conditionsPerKindMax]?.kind !== kind);
   await quoteDeadJobs({ deps, call, read }, shown);
@@ -68,7 +74,7 @@ async function quoteDeadJobs(reading: Reading, conditions: readonly Condition[])
   const isKnown = knownQueues(who) ?? (() => true);
   const candidates = deps.replica.engine
     .errorGroups(errorGroupsMax, (queue) => isKnown(queue) && dying.has(ownName(who, queue)))
-    .filter((group) => isOpen(group) && group.kind !== FailureKind.LEASE_EXPIRED);
+    .filter((group) => isOpen(group) && group.dead > 0 && group.kind !== FailureKind.LEASE_EXPIRED);
   const { groups } = await withExamples(reading, candidates, { max: Infinity, isDeadOnly: true });
   for (const [queue, condition] of dying) {
     const group = groups.find((one) => ownName(who, one.queue) === queue);
@@ -81,8 +87,8 @@ export function recentErrorGroups({ replica }: LiveDeps, call: Call, max = error
   return replica.engine.errorGroups(max, knownQueues(principalOf(call)));
 }
 
-function isOpen({ dead, state }: ErrorGroupRecord): boolean {
-  return dead > 0 && state !== "muted" && state !== "resolved";
+function isOpen({ state }: ErrorGroupRecord): boolean {
+  return state !== "muted" && state !== "resolved";
 }
 
 export function spentToday({ replica }: LiveDeps, call: Call): number {

@@ -181,7 +181,10 @@ async function describe(deps: BulkContext, call: Call, request: pb.BulkRequest, 
     chosen.queues?.map((queue) => ownName(principalOf(call), queue)) ??
     (await queuesOfJobs(readsOf(deps, call), deps.replica.archive, chosen));
   const queues = [...new Set(found)].sort();
-  decisions.set(call, describeAction(request, chosen.seqs.length + chosen.unknown, queues, chosen.filter));
+  decisions.set(
+    call,
+    describeAction(request, chosen.seqs.length + chosen.unknown, queues, chosen.filter, chosen.eligible),
+  );
   const target = request.action === "move" ? request.moveToQueue : "";
   const filtered = chosen.filter === undefined ? "" : (request.filter?.queue ?? "");
   queuesOfCall.set(call, [filtered, target, ...queues].filter(Boolean));
@@ -334,7 +337,11 @@ async function preview(
     count: BigInt(selection.seqs.length),
     ...counted,
     damagedJobIds: selection.damagedJobIds,
-    token: deps.previews.keep({ ...selection, action, lastFence }, whoSeesThis(call), nowMs),
+    token: deps.previews.keep(
+      { ...selection, action, lastFence, eligible: Number(counted.eligible) },
+      whoSeesThis(call),
+      nowMs,
+    ),
     expiresAt: timestamp(nowMs + previewMs),
     groups: selection.groups.map(([queue, state, count, holdKind]) => ({
       queue: ownName(principalOf(call), queue),

@@ -1,6 +1,7 @@
 // Lists workers. It combines the engine's record of who has fetched jobs with what workers report in their heartbeats.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import type { QueueSelection, WorkerRecord } from "@corvo/engine";
 import type { WorkerSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { overlapsScope } from "@corvo/protocol";
@@ -21,6 +22,8 @@ export interface WorkerRow extends WorkerRecord {
   /** The command that an operator has given the worker, such as "stop", or an empty string if there is none. */
   order: string;
   pauseId?: string;
+  pausedBy?: string;
+  pausedMs?: number;
   patterns: readonly string[];
   offline: boolean;
 }
@@ -58,8 +61,8 @@ export async function workerRows(
     }
     if (queues.length + patterns.length === 0) return;
     const order = deps.replica.engine.workerOrder(row.namespace, row.id);
-    const pauseId = order === "" ? undefined : deps.replica.engine.workerPauseId(row.namespace, row.id);
-    rows.push({ ...row, queues, patterns, order, pauseId, offline: row.lastHeartbeatMs < onlineSinceMs });
+    const pause = order === "" ? undefined : deps.replica.engine.workerPause(row.namespace, row.id);
+    rows.push({ ...row, queues, patterns, order, ...pause, offline: row.lastHeartbeatMs < onlineSinceMs });
   };
   for (const w of readsOf(deps, call).eachWorker(withJobs)) {
     const key = workerKey(w.namespace === defaultNamespace ? "" : w.namespace, w.id, w.hostname);
@@ -111,6 +114,8 @@ export function workerMessage({ registered, ...w }: WorkerRow): MessageInitShape
     slots: registered?.facts.slots,
     order: w.order,
     pauseId: w.pauseId,
+    pausedBy: w.pausedBy,
+    pausedAt: w.pausedMs === undefined ? undefined : timestampFromMs(w.pausedMs),
     capabilities: registered?.facts.capabilities,
     version: registered?.facts.version,
     jobIds: [...w.jobIds],

@@ -2,8 +2,9 @@
 // reads the setting before and after each. So it can reject a change that is based on an outdated version, and tell the
 // audit log the old and new values. The engine takes no part in this.
 
-import { type DescMethod, type Message, toBinary } from "@bufbuild/protobuf";
+import { create, type DescMethod, type Message, toBinary } from "@bufbuild/protobuf";
 import type { Interceptor, UnaryRequest } from "@connectrpc/connect";
+import { SettingConflictSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { findVerb, quoted } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
 import type { ChangedSetting } from "../../auth/audit-log.js";
@@ -92,11 +93,17 @@ function assertVersion(setting: Setting | undefined, expected: string): void {
       `The ${kind} ${quoted(setting?.subject ?? "")} already exists. Edit it instead.`,
       field,
     );
-  const message =
-    current === noVersion
-      ? `Not saved: this ${kind} was deleted while you were editing.`
-      : `Not saved: this ${kind} was changed while you were editing. Review its new values, and edit it again.`;
-  throw rejected("SETTING_CHANGED", message, field);
+  if (setting?.message === undefined)
+    throw rejected("SETTING_CHANGED", `Not saved: this ${kind} was deleted while you were editing.`, field);
+  const message = `Not saved: this ${kind} was changed while you were editing. It now has ${listed(valuesOf(setting.message))}.`;
+  const value = toBinary(SettingConflictSchema, create(SettingConflictSchema, { version: current }));
+  throw rejected("SETTING_CHANGED", message, { ...field, details: [{ type: SettingConflictSchema.typeName, value }] });
+}
+
+/** Lists a setting's values as the audit log shows them, and therefore without secrets. */
+function listed(values: Values): string {
+  const given = Object.entries(values).filter(([, value]) => shownText(value) !== "");
+  return given.map(([name, value]) => `${name}: ${shownText(value)}`).join("; ") || "no values of its own";
 }
 
 /** Identifies a setting, whether or not its name was written with its namespace. */

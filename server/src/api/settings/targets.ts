@@ -166,8 +166,7 @@ function apiKeys({ ofServer: { guard } }: Reader, keyHash: string, secret = ""):
       subjectName: key.name,
       values: {
         name: key.name,
-        role: key.role,
-        roles: key.roles.join(", "),
+        roles: [key.role, ...key.roles].filter(Boolean).join(", "),
         queue_scope: key.queueScope,
         enabled: key.gone === undefined,
         expires_at: key.expiresAtMs === 0 ? undefined : new Date(key.expiresAtMs).toISOString(),

@@ -21,6 +21,8 @@ export interface Chosen {
   filter?: string;
   /** The full names of the queues in which the filter found the jobs. */
   queues?: string[];
+  /** The number of jobs that the preview has found eligible, which is the number that the caller has confirmed. */
+  eligible?: number;
   seqs: ArrayLike<number>;
   times: ArrayLike<number>;
   /** The number of IDs that belong to no job. They are reported as not found. */

@@ -66,12 +66,13 @@ export async function choose(deps: BulkContext, call: Call, request: BulkRequest
       const message = `This token is from a preview of "${selection.action}". Preview "${request.action}" instead.`;
       throw rejected("INVALID_VALUE", message, { field: "token" });
     }
-    const { seqs, created: times, states, lastFence, index, filter, skipsChanged } = selection;
+    const { seqs, created: times, states, lastFence, index, filter, eligible, skipsChanged } = selection;
     return {
       seqs,
       times,
       unknown: 0,
       filter,
+      eligible,
       queues: selection.groups.map(([queue]) => queue),
       ...asSelected(deps, states, { fence: lastFence, index }, request.unchanged || skipsChanged),
     };

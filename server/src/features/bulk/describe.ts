@@ -43,11 +43,13 @@ export function describeAction(
   jobs: number,
   queues: readonly string[],
   filter?: string,
+  eligible = jobs,
 ): string {
   const target = action === "move" ? ` to ${moveToQueue}` : action === "change_priority" ? ` to ${priority}` : "";
   const more = queues.length > namedQueuesMax ? ` and ${queues.length - namedQueuesMax} more` : "";
   const place = queues.length === 0 ? "" : ` in ${queues.slice(0, namedQueuesMax).join(", ")}${more}`;
-  return `${action} ${jobs} ${jobs === 1 ? "job" : "jobs"}${place} ${filter === undefined ? "by ID" : `matching ${filter}`}${target}`;
+  const amount = eligible < jobs ? `${eligible} of ${jobs}` : jobs;
+  return `${action} ${amount} ${jobs === 1 ? "job" : "jobs"}${place} ${filter === undefined ? "by ID" : `matching ${filter}`}${target}`;
 }
 
 /** Returns a text such as `2 changed, 1 skipped`. An action that ends early leaves jobs that it has not reached. */

@@ -10,6 +10,7 @@ import type { Selection } from "@corvo/view";
 import { principalOf } from "../../auth/principal.js";
 import type { Chosen } from "./by-ids.js";
 import { eachJob } from "./each-job.js";
+import { type HoldCount, HoldCounts } from "./hold-counts.js";
 
 /**
  * The bulk actions for which a dry run must look at why a job is on hold. The job's state alone does not tell whether
@@ -57,7 +58,7 @@ export async function countEligible(
   archive: FinishedJobs,
   action: Action,
   { seqs, created, states }: Selection,
-): Promise<{ eligible: bigint; sample: string[] }> {
+): Promise<{ eligible: bigint; sample: string[]; holds: HoldCount[] }> {
   const spent = new Set<number>();
   if (actionsThatRerun.includes(action.action)) {
     const first = { seqs: seqs.subarray(0, historiesMax), times: created };
@@ -69,15 +70,20 @@ export async function countEligible(
   const turn = new Turn(principalOf(call));
   const changedIds: string[] = [];
   const skippedIds: string[] = [];
+  const isDecision = action.action === "approve" || action.action === "reject";
+  const holds = new HoldCounts();
   let eligible = 0;
   for (let i = 0; i < seqs.length; i++) {
     const isChanged = !spent.has(i) && isEligible(seqs[i], states[i]);
     if (isChanged) eligible++;
+    const hold = isChanged && isDecision ? reads.firstHold(seqs[i]) : undefined;
+    if (hold !== undefined) holds.add(hold);
     const ids = isChanged ? changedIds : skippedIds;
     if (ids.length < sampleMax) ids.push(formatJobId(created[i], seqs[i]));
     if (i % bulkBlockJobs === 0) await turn.end();
   }
-  return { eligible: BigInt(eligible), sample: [...changedIds, ...skippedIds].slice(0, sampleMax) };
+  const sample = [...changedIds, ...skippedIds].slice(0, sampleMax);
+  return { eligible: BigInt(eligible), sample, holds: holds.list() };
 }
 
 export async function countDryRun(call: Call, reads: Reads, archive: FinishedJobs, action: Action, chosen: Chosen) {

@@ -16,6 +16,8 @@ const previewsMax = 100;
 export interface Previewed extends Selection {
   /** The action for which the filter was checked. */
   action: string;
+  /** The number of jobs that the action would have changed at that time. */
+  eligible?: number;
   /**
    * The newest fencing token that had been issued when the preview was made. A job with a higher token has been fetched
    * since then.

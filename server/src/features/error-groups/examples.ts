@@ -35,6 +35,8 @@ interface Wanted {
   max: number;
   /** Whether only the groups that still have a dead job are wanted, with the error of that job. */
   isDeadOnly?: boolean;
+  /** Whether only the groups that still have a dead or parked job are wanted. Only the search index can tell. */
+  needsFailedJob?: boolean;
 }
 
 /** Returns the first groups that still have jobs, with their text, and how many such groups there are. */

@@ -1760,10 +1760,10 @@ func (x *OwnedRecord) GetContent() []byte {
 	return nil
 }
 
-// The details of a paused pattern of queues.
+// The details of a pause, such as that of a pattern of queues.
 type PausedPattern struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Who paused the pattern.
+	// Who has asked for the pause.
 	Actor string `protobuf:"bytes,1,opt,name=actor,proto3" json:"actor,omitempty"`
 	// The note that came with the pause.
 	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`

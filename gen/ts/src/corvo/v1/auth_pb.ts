@@ -1381,7 +1381,8 @@ export const ListAuditLogsResponseSchema: GenMessage<ListAuditLogsResponse> = /*
   messageDesc(file_corvo_v1_auth, 31);
 
 /**
- * An audit log entry, which records a request that changed something or tried to.
+ * An audit log entry, which records a request that was carried out or whose outcome is unknown. A request that was
+ * rejected without changing anything has none.
  *
  * @generated from message corvo.v1.AuditLog
  */

@@ -7,6 +7,8 @@
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import { file_corvo_options_v1_options } from "../options/v1/options_pb.js";
+import type { Hold } from "./hold_pb.js";
+import { file_corvo_v1_hold } from "./hold_pb.js";
 import type { SeenJob } from "./job_pb.js";
 import { file_corvo_v1_job } from "./job_pb.js";
 import type { SearchFilter } from "./search_pb.js";
@@ -20,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/bulk.proto.
  */
 export const file_corvo_v1_bulk: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9idWxrLnByb3RvEghjb3J2by52MSKxBQoLQnVsa1JlcXVlc3QSGQoGYWN0aW9uGAEgASgJQgmKtRgFWAGYAQkSJgoHam9iX2lkcxgCIAMoCUIVirUYEfoBBXRva2Vu+gEGZmlsdGVyEjEKBmZpbHRlchgDIAEoCzIWLmNvcnZvLnYxLlNlYXJjaEZpbHRlckIJirUYBVAB6AEBEh4KDW1vdmVfdG9fcXVldWUYBCABKAlCB4q1GANg/wESUwoIcHJpb3JpdHkYBSABKAlCQYq1GD2KAQhjcml0aWNhbIoBBGhpZ2iKAQZub3JtYWyKAQNsb3eKAQEzigEBNIoBATWKAQE2igEBN4oBATiKAQE5Eg0KBWFzeW5jGAYgASgIEhYKBXRva2VuGGQgASgJQgeKtRgD6AEBEiQKDmV4cGVjdGVkX2NvdW50GGUgASgDQgeKtRgD6AEBSACIAQESEQoJdW5jaGFuZ2VkGGYgASgIEi0KCXNwcmVhZF9tcxhnIAEoA0IairUYFjICbXNxAAAAAAAAAAB5AAAAAHCZlEESFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgEg4KBWZvcmNlGKUBIAEoCBIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEpQBCghpZl9zdGF0ZRj/ASADKAlCgAGKtRh8aBCiAXRYAYoBB3BlbmRpbmeKAQZhY3RpdmWKAQRoZWxkigEJY29tcGxldGVkigEIcmV0cnlpbmeKAQRkZWFkigEJY2FuY2VsbGVkigEJc2NoZWR1bGVkigEHd2FpdGluZ4oBDHJvbGxpbmdfYmFja4oBBnBhcmtlZOgBARIgCgRzZWVuGIACIAMoCzIRLmNvcnZvLnYxLlNlZW5Kb2JCEQoPX2V4cGVjdGVkX2NvdW50IvYCCgxCdWxrUmVzcG9uc2USGAoIYWZmZWN0ZWQYASABKANCBoq1GAIYARIWCgZlcnJvcnMYAiABKANCBoq1GAIYARIfCgtkdXJhdGlvbl9tcxgDIAEoA0IKirUYBhgBMgJtcxIhChFidWxrX29wZXJhdGlvbl9pZBgEIAEoCUIGirUYAkAEEg4KBnN0YXR1cxgFIAEoCRIXCg9lc3RpbWF0ZWRfdG90YWwYBiABKAMSFAoMcHJvZ3Jlc3NfdXJsGAcgASgJEhYKBnF1ZXVlZBhkIAEoCEIGirUYAiABEjQKB3NraXBwZWQYZSADKAsyIy5jb3J2by52MS5CdWxrUmVzcG9uc2UuU2tpcHBlZEVudHJ5EhIKCWxvZ19pbmRleBjAASABKAQSHwoPZGFtYWdlZF9qb2JfaWRzGGYgAygJQgaKtRgCQAMaLgoMU2tpcHBlZEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoAzoCOAEiiAEKElByZXZpZXdCdWxrUmVxdWVzdBIZCgZhY3Rpb24YASABKAlCCYq1GAVYAZgBCRIzCgZmaWx0ZXIYAyABKAsyFi5jb3J2by52MS5TZWFyY2hGaWx0ZXJCC4q1GAdQAVgB6AEBEg4KBWZvcmNlGKUBIAEoCBISCgltaW5faW5kZXgYvwEgASgEIrwCChNQcmV2aWV3QnVsa1Jlc3BvbnNlEhUKBWNvdW50GAEgASgDQgaKtRgCGAESGAoIZWxpZ2libGUYAiABKANCBoq1GAIYARIVCgV0b2tlbhgDIAEoCUIGirUYAhgBEi4KCmV4cGlyZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEisKBmdyb3VwcxgFIAMoCzITLmNvcnZvLnYxLkJ1bGtHcm91cEIGirUYAhgBEhYKBnNhbXBsZRgGIAMoCUIGirUYAkADEhIKCWxvZ19pbmRleBjAASABKAQSHwoPZGFtYWdlZF9qb2JfaWRzGGYgAygJQgaKtRgCQAMSMwoOZXJyb3JfbWVzc2FnZXMY8AEgAygLMhouY29ydm8udjEuQnVsa0Vycm9yTWVzc2FnZSJCChBCdWxrRXJyb3JNZXNzYWdlEhcKB21lc3NhZ2UYASABKAlCBoq1GAIYARIVCgVjb3VudBgCIAEoA0IGirUYAhgBImMKCUJ1bGtHcm91cBIVCgVxdWV1ZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFQoFY291bnQYAyABKANCBoq1GAIYARIRCglob2xkX2tpbmQYBCABKAkiPAoSR2V0QnVsa1Rhc2tSZXF1ZXN0EhIKAmlkGAEgASgJQgaKtRgCQAQSEgoJbWluX2luZGV4GL8BIAEoBCJLChNHZXRCdWxrVGFza1Jlc3BvbnNlEiAKBHRhc2sYASABKAsyEi5jb3J2by52MS5CdWxrVGFzaxISCglsb2dfaW5kZXgYwAEgASgEIq0ECghCdWxrVGFzaxIUCgJpZBgBIAEoCUIIirUYBBgBQAQSFgoGc3RhdHVzGAIgASgJQgaKtRgCGAESFgoGYWN0aW9uGAMgASgJQgaKtRgCGAESFQoFdG90YWwYBCABKANCBoq1GAIYARIZCglwcm9jZXNzZWQYBSABKANCBoq1GAIYARIYCghhZmZlY3RlZBgGIAEoA0IGirUYAhgBEhYKBmVycm9ycxgHIAEoA0IGirUYAhgBEg0KBWVycm9yGAggASgJEi4KCmNyZWF0ZWRfYXQYCSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi4KCnVwZGF0ZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC2ZpbmlzaGVkX2F0GAsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgdza2lwcGVkGGQgAygLMh8uY29ydm8udjEuQnVsa1Rhc2suU2tpcHBlZEVudHJ5EhUKDW1vdmVfdG9fcXVldWUYZSABKAkSEAoIcHJpb3JpdHkYZiABKAkSEQoJcHJpbmNpcGFsGGcgASgJEgwKBG5vdGUYaCABKAkSGwoJc3ByZWFkX21zGGkgASgDQgiKtRgEMgJtcxIOCgVmb3JjZRilASABKAgaLgoMU2tpcHBlZEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoAzoCOAEiKgoUTGlzdEJ1bGtUYXNrc1JlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCJWChVMaXN0QnVsa1Rhc2tzUmVzcG9uc2USKQoFdGFza3MYASADKAsyEi5jb3J2by52MS5CdWxrVGFza0IGirUYAhgBEhIKCWxvZ19pbmRleBjAASABKAQi4wEKFExpc3RCdWxrSXRlbXNSZXF1ZXN0EhIKAmlkGAEgASgJQgaKtRgCQAQSDwoHb3V0Y29tZRgCIAEoCRINCgVsaW1pdBgDIAEoBRKCAQoGY3Vyc29yGAQgASgJQnKKtRhukgEKWzAtOV17MSw5faoBXkludmFsaWQgY3Vyc29yICU6IHBhc3MgdGhlIHZhbHVlIGZyb20gdGhlIHByZXZpb3VzIHJlc3BvbnNlLCBvciBvbWl0IGl0IHRvIGdldCB0aGUgZmlyc3QgcGFnZS4SEgoJbWluX2luZGV4GL8BIAEoBCJtChVMaXN0QnVsa0l0ZW1zUmVzcG9uc2USMAoFaXRlbXMYASADKAsyGS5jb3J2by52MS5CdWxrSXRlbU91dGNvbWVCBoq1GAIYARIOCgZjdXJzb3IYAiABKAkSEgoJbG9nX2luZGV4GMABIAEoBCJCCg9CdWxrSXRlbU91dGNvbWUSFgoGam9iX2lkGAEgASgJQgaKtRgCGAESFwoHb3V0Y29tZRgCIAEoCUIGirUYAhgBImQKFUNhbmNlbEJ1bGtUYXNrUmVxdWVzdBIWCgJpZBgBIAEoCUIKirUYBkAEWAFgQBIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIjAKFkNhbmNlbEJ1bGtUYXNrUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiKgoUV2F0Y2hCdWxrVGFza1JlcXVlc3QSEgoCaWQYASABKAlCBoq1GAJABCJHChVXYXRjaEJ1bGtUYXNrUmVzcG9uc2USDAoEdHlwZRgBIAEoCRIgCgR0YXNrGAIgASgLMhIuY29ydm8udjEuQnVsa1Rhc2sy4gcKC0J1bGtTZXJ2aWNlEoMBCgRCdWxrEhUuY29ydm8udjEuQnVsa1JlcXVlc3QaFi5jb3J2by52MS5CdWxrUmVzcG9uc2UiTJK1GBcSBnF1ZXVlZBjKATIKQlVMS19FUlJPUqK1GBEKBGpvYnMSBXdyaXRlGAYgA4LT5JMCFjoBKiIRL2FwaS92MS9qb2JzL2J1bGsSlwEKC1ByZXZpZXdCdWxrEhwuY29ydm8udjEuUHJldmlld0J1bGtSZXF1ZXN0Gh0uY29ydm8udjEuUHJldmlld0J1bGtSZXNwb25zZSJLkAIBkrUYDDIKQlVMS19FUlJPUqK1GBAKBGpvYnMSBHJlYWQYBiADgtPkkwIeOgEqIhkvYXBpL3YxL2pvYnMvYnVsay9wcmV2aWV3EoIBCgtHZXRCdWxrVGFzaxIcLmNvcnZvLnYxLkdldEJ1bGtUYXNrUmVxdWVzdBodLmNvcnZvLnYxLkdldEJ1bGtUYXNrUmVzcG9uc2UiNpACAaK1GBAKBGJ1bGsSBHJlYWQYAyAEgtPkkwIZYgR0YXNrEhEvYXBpL3YxL2J1bGsve2lkfRKEAQoNTGlzdEJ1bGtUYXNrcxIeLmNvcnZvLnYxLkxpc3RCdWxrVGFza3NSZXF1ZXN0Gh8uY29ydm8udjEuTGlzdEJ1bGtUYXNrc1Jlc3BvbnNlIjKQAgGitRgQCgRidWxrEgRyZWFkGAMgBILT5JMCFWIFdGFza3MSDC9hcGkvdjEvYnVsaxKIAQoNTGlzdEJ1bGtJdGVtcxIeLmNvcnZvLnYxLkxpc3RCdWxrSXRlbXNSZXF1ZXN0Gh8uY29ydm8udjEuTGlzdEJ1bGtJdGVtc1Jlc3BvbnNlIjaQAgGitRgQCgRidWxrEgRyZWFkGAMgBILT5JMCGRIXL2FwaS92MS9idWxrL3tpZH0vaXRlbXMSsQEKDkNhbmNlbEJ1bGtUYXNrEh8uY29ydm8udjEuQ2FuY2VsQnVsa1Rhc2tSZXF1ZXN0GiAuY29ydm8udjEuQ2FuY2VsQnVsa1Rhc2tSZXNwb25zZSJckrUYDDIKQlVMS19FUlJPUqK1GBIKBGJ1bGsSBmNhbmNlbBgGIASqtRgPCCsSC2J1bGtfY2FuY2VsgtPkkwIdOgEqIhgvYXBpL3YxL2J1bGsve2lkfS9jYW5jZWwSaAoNV2F0Y2hCdWxrVGFzaxIeLmNvcnZvLnYxLldhdGNoQnVsa1Rhc2tSZXF1ZXN0Gh8uY29ydm8udjEuV2F0Y2hCdWxrVGFza1Jlc3BvbnNlIhSitRgQCgRidWxrEgRyZWFkGAMgBDABQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_job, file_corvo_v1_search, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9idWxrLnByb3RvEghjb3J2by52MSKxBQoLQnVsa1JlcXVlc3QSGQoGYWN0aW9uGAEgASgJQgmKtRgFWAGYAQkSJgoHam9iX2lkcxgCIAMoCUIVirUYEfoBBXRva2Vu+gEGZmlsdGVyEjEKBmZpbHRlchgDIAEoCzIWLmNvcnZvLnYxLlNlYXJjaEZpbHRlckIJirUYBVAB6AEBEh4KDW1vdmVfdG9fcXVldWUYBCABKAlCB4q1GANg/wESUwoIcHJpb3JpdHkYBSABKAlCQYq1GD2KAQhjcml0aWNhbIoBBGhpZ2iKAQZub3JtYWyKAQNsb3eKAQEzigEBNIoBATWKAQE2igEBN4oBATiKAQE5Eg0KBWFzeW5jGAYgASgIEhYKBXRva2VuGGQgASgJQgeKtRgD6AEBEiQKDmV4cGVjdGVkX2NvdW50GGUgASgDQgeKtRgD6AEBSACIAQESEQoJdW5jaGFuZ2VkGGYgASgIEi0KCXNwcmVhZF9tcxhnIAEoA0IairUYFjICbXNxAAAAAAAAAAB5AAAAAHCZlEESFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgEg4KBWZvcmNlGKUBIAEoCBIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEpQBCghpZl9zdGF0ZRj/ASADKAlCgAGKtRh8aBCiAXRYAYoBB3BlbmRpbmeKAQZhY3RpdmWKAQRoZWxkigEJY29tcGxldGVkigEIcmV0cnlpbmeKAQRkZWFkigEJY2FuY2VsbGVkigEJc2NoZWR1bGVkigEHd2FpdGluZ4oBDHJvbGxpbmdfYmFja4oBBnBhcmtlZOgBARIgCgRzZWVuGIACIAMoCzIRLmNvcnZvLnYxLlNlZW5Kb2JCEQoPX2V4cGVjdGVkX2NvdW50IvYCCgxCdWxrUmVzcG9uc2USGAoIYWZmZWN0ZWQYASABKANCBoq1GAIYARIWCgZlcnJvcnMYAiABKANCBoq1GAIYARIfCgtkdXJhdGlvbl9tcxgDIAEoA0IKirUYBhgBMgJtcxIhChFidWxrX29wZXJhdGlvbl9pZBgEIAEoCUIGirUYAkAEEg4KBnN0YXR1cxgFIAEoCRIXCg9lc3RpbWF0ZWRfdG90YWwYBiABKAMSFAoMcHJvZ3Jlc3NfdXJsGAcgASgJEhYKBnF1ZXVlZBhkIAEoCEIGirUYAiABEjQKB3NraXBwZWQYZSADKAsyIy5jb3J2by52MS5CdWxrUmVzcG9uc2UuU2tpcHBlZEVudHJ5EhIKCWxvZ19pbmRleBjAASABKAQSHwoPZGFtYWdlZF9qb2JfaWRzGGYgAygJQgaKtRgCQAMaLgoMU2tpcHBlZEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoAzoCOAEiiAEKElByZXZpZXdCdWxrUmVxdWVzdBIZCgZhY3Rpb24YASABKAlCCYq1GAVYAZgBCRIzCgZmaWx0ZXIYAyABKAsyFi5jb3J2by52MS5TZWFyY2hGaWx0ZXJCC4q1GAdQAVgB6AEBEg4KBWZvcmNlGKUBIAEoCBISCgltaW5faW5kZXgYvwEgASgEIuACChNQcmV2aWV3QnVsa1Jlc3BvbnNlEhUKBWNvdW50GAEgASgDQgaKtRgCGAESGAoIZWxpZ2libGUYAiABKANCBoq1GAIYARIVCgV0b2tlbhgDIAEoCUIGirUYAhgBEi4KCmV4cGlyZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEisKBmdyb3VwcxgFIAMoCzITLmNvcnZvLnYxLkJ1bGtHcm91cEIGirUYAhgBEhYKBnNhbXBsZRgGIAMoCUIGirUYAkADEhIKCWxvZ19pbmRleBjAASABKAQSHwoPZGFtYWdlZF9qb2JfaWRzGGYgAygJQgaKtRgCQAMSMwoOZXJyb3JfbWVzc2FnZXMY8AEgAygLMhouY29ydm8udjEuQnVsa0Vycm9yTWVzc2FnZRIiCgVob2xkcxisAiADKAsyEi5jb3J2by52MS5CdWxrSG9sZCI/CghCdWxrSG9sZBIcCgRob2xkGAEgASgLMg4uY29ydm8udjEuSG9sZBIVCgVjb3VudBgCIAEoA0IGirUYAhgBIkIKEEJ1bGtFcnJvck1lc3NhZ2USFwoHbWVzc2FnZRgBIAEoCUIGirUYAhgBEhUKBWNvdW50GAIgASgDQgaKtRgCGAEiYwoJQnVsa0dyb3VwEhUKBXF1ZXVlGAEgASgJQgaKtRgCGAESFQoFc3RhdGUYAiABKAlCBoq1GAIYARIVCgVjb3VudBgDIAEoA0IGirUYAhgBEhEKCWhvbGRfa2luZBgEIAEoCSI8ChJHZXRCdWxrVGFza1JlcXVlc3QSEgoCaWQYASABKAlCBoq1GAJABBISCgltaW5faW5kZXgYvwEgASgEIksKE0dldEJ1bGtUYXNrUmVzcG9uc2USIAoEdGFzaxgBIAEoCzISLmNvcnZvLnYxLkJ1bGtUYXNrEhIKCWxvZ19pbmRleBjAASABKAQirQQKCEJ1bGtUYXNrEhQKAmlkGAEgASgJQgiKtRgEGAFABBIWCgZzdGF0dXMYAiABKAlCBoq1GAIYARIWCgZhY3Rpb24YAyABKAlCBoq1GAIYARIVCgV0b3RhbBgEIAEoA0IGirUYAhgBEhkKCXByb2Nlc3NlZBgFIAEoA0IGirUYAhgBEhgKCGFmZmVjdGVkGAYgASgDQgaKtRgCGAESFgoGZXJyb3JzGAcgASgDQgaKtRgCGAESDQoFZXJyb3IYCCABKAkSLgoKY3JlYXRlZF9hdBgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKdXBkYXRlZF9hdBgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLwoLZmluaXNoZWRfYXQYCyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKB3NraXBwZWQYZCADKAsyHy5jb3J2by52MS5CdWxrVGFzay5Ta2lwcGVkRW50cnkSFQoNbW92ZV90b19xdWV1ZRhlIAEoCRIQCghwcmlvcml0eRhmIAEoCRIRCglwcmluY2lwYWwYZyABKAkSDAoEbm90ZRhoIAEoCRIbCglzcHJlYWRfbXMYaSABKANCCIq1GAQyAm1zEg4KBWZvcmNlGKUBIAEoCBouCgxTa2lwcGVkRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgDOgI4ASIqChRMaXN0QnVsa1Rhc2tzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIlYKFUxpc3RCdWxrVGFza3NSZXNwb25zZRIpCgV0YXNrcxgBIAMoCzISLmNvcnZvLnYxLkJ1bGtUYXNrQgaKtRgCGAESEgoJbG9nX2luZGV4GMABIAEoBCLjAQoUTGlzdEJ1bGtJdGVtc1JlcXVlc3QSEgoCaWQYASABKAlCBoq1GAJABBIPCgdvdXRjb21lGAIgASgJEg0KBWxpbWl0GAMgASgFEoIBCgZjdXJzb3IYBCABKAlCcoq1GG6SAQpbMC05XXsxLDl9qgFeSW52YWxpZCBjdXJzb3IgJTogcGFzcyB0aGUgdmFsdWUgZnJvbSB0aGUgcHJldmlvdXMgcmVzcG9uc2UsIG9yIG9taXQgaXQgdG8gZ2V0IHRoZSBmaXJzdCBwYWdlLhISCgltaW5faW5kZXgYvwEgASgEIm0KFUxpc3RCdWxrSXRlbXNSZXNwb25zZRIwCgVpdGVtcxgBIAMoCzIZLmNvcnZvLnYxLkJ1bGtJdGVtT3V0Y29tZUIGirUYAhgBEg4KBmN1cnNvchgCIAEoCRISCglsb2dfaW5kZXgYwAEgASgEIkIKD0J1bGtJdGVtT3V0Y29tZRIWCgZqb2JfaWQYASABKAlCBoq1GAIYARIXCgdvdXRjb21lGAIgASgJQgaKtRgCGAEiZAoVQ2FuY2VsQnVsa1Rhc2tSZXF1ZXN0EhYKAmlkGAEgASgJQgqKtRgGQARYAWBAEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiMAoWQ2FuY2VsQnVsa1Rhc2tSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASIqChRXYXRjaEJ1bGtUYXNrUmVxdWVzdBISCgJpZBgBIAEoCUIGirUYAkAEIkcKFVdhdGNoQnVsa1Rhc2tSZXNwb25zZRIMCgR0eXBlGAEgASgJEiAKBHRhc2sYAiABKAsyEi5jb3J2by52MS5CdWxrVGFzazLiBwoLQnVsa1NlcnZpY2USgwEKBEJ1bGsSFS5jb3J2by52MS5CdWxrUmVxdWVzdBoWLmNvcnZvLnYxLkJ1bGtSZXNwb25zZSJMkrUYFxIGcXVldWVkGMoBMgpCVUxLX0VSUk9SorUYEQoEam9icxIFd3JpdGUYBiADgtPkkwIWOgEqIhEvYXBpL3YxL2pvYnMvYnVsaxKXAQoLUHJldmlld0J1bGsSHC5jb3J2by52MS5QcmV2aWV3QnVsa1JlcXVlc3QaHS5jb3J2by52MS5QcmV2aWV3QnVsa1Jlc3BvbnNlIkuQAgGStRgMMgpCVUxLX0VSUk9SorUYEAoEam9icxIEcmVhZBgGIAOC0+STAh46ASoiGS9hcGkvdjEvam9icy9idWxrL3ByZXZpZXcSggEKC0dldEJ1bGtUYXNrEhwuY29ydm8udjEuR2V0QnVsa1Rhc2tSZXF1ZXN0Gh0uY29ydm8udjEuR2V0QnVsa1Rhc2tSZXNwb25zZSI2kAIBorUYEAoEYnVsaxIEcmVhZBgDIASC0+STAhliBHRhc2sSES9hcGkvdjEvYnVsay97aWR9EoQBCg1MaXN0QnVsa1Rhc2tzEh4uY29ydm8udjEuTGlzdEJ1bGtUYXNrc1JlcXVlc3QaHy5jb3J2by52MS5MaXN0QnVsa1Rhc2tzUmVzcG9uc2UiMpACAaK1GBAKBGJ1bGsSBHJlYWQYAyAEgtPkkwIVYgV0YXNrcxIML2FwaS92MS9idWxrEogBCg1MaXN0QnVsa0l0ZW1zEh4uY29ydm8udjEuTGlzdEJ1bGtJdGVtc1JlcXVlc3QaHy5jb3J2by52MS5MaXN0QnVsa0l0ZW1zUmVzcG9uc2UiNpACAaK1GBAKBGJ1bGsSBHJlYWQYAyAEgtPkkwIZEhcvYXBpL3YxL2J1bGsve2lkfS9pdGVtcxKxAQoOQ2FuY2VsQnVsa1Rhc2sSHy5jb3J2by52MS5DYW5jZWxCdWxrVGFza1JlcXVlc3QaIC5jb3J2by52MS5DYW5jZWxCdWxrVGFza1Jlc3BvbnNlIlyStRgMMgpCVUxLX0VSUk9SorUYEgoEYnVsaxIGY2FuY2VsGAYgBKq1GA8IKxILYnVsa19jYW5jZWyC0+STAh06ASoiGC9hcGkvdjEvYnVsay97aWR9L2NhbmNlbBJoCg1XYXRjaEJ1bGtUYXNrEh4uY29ydm8udjEuV2F0Y2hCdWxrVGFza1JlcXVlc3QaHy5jb3J2by52MS5XYXRjaEJ1bGtUYXNrUmVzcG9uc2UiFKK1GBAKBGJ1bGsSBHJlYWQYAyAEMAFCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_hold, file_corvo_v1_job, file_corvo_v1_search, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The parameters of `Bulk`.
@@ -375,6 +377,14 @@ export type PreviewBulkResponse = Message<"corvo.v1.PreviewBulkResponse"> & {
    * @generated from field: repeated corvo.v1.BulkErrorMessage error_messages = 240;
    */
   errorMessages: BulkErrorMessage[];
+
+  /**
+   * For an approval or a rejection, the holds that it would decide. It lists up to 20 different holds of operators, and
+   * then up to 5 others.
+   *
+   * @generated from field: repeated corvo.v1.BulkHold holds = 300;
+   */
+  holds: BulkHold[];
 };
 
 /**
@@ -383,6 +393,34 @@ export type PreviewBulkResponse = Message<"corvo.v1.PreviewBulkResponse"> & {
  */
 export const PreviewBulkResponseSchema: GenMessage<PreviewBulkResponse> = /*@__PURE__*/
   messageDesc(file_corvo_v1_bulk, 3);
+
+/**
+ * The eligible jobs whose holds have the same kind, actor and reason.
+ *
+ * @generated from message corvo.v1.BulkHold
+ */
+export type BulkHold = Message<"corvo.v1.BulkHold"> & {
+  /**
+   * The hold of one of these jobs.
+   *
+   * @generated from field: corvo.v1.Hold hold = 1;
+   */
+  hold?: Hold | undefined;
+
+  /**
+   * The number of jobs.
+   *
+   * @generated from field: int64 count = 2;
+   */
+  count: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.BulkHold.
+ * Use `create(BulkHoldSchema)` to create a new message.
+ */
+export const BulkHoldSchema: GenMessage<BulkHold> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_bulk, 4);
 
 /**
  * The matching jobs whose last errors have the same message.
@@ -410,7 +448,7 @@ export type BulkErrorMessage = Message<"corvo.v1.BulkErrorMessage"> & {
  * Use `create(BulkErrorMessageSchema)` to create a new message.
  */
 export const BulkErrorMessageSchema: GenMessage<BulkErrorMessage> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 4);
+  messageDesc(file_corvo_v1_bulk, 5);
 
 /**
  * The matching jobs that share a queue, a state and the reason why they wait.
@@ -453,7 +491,7 @@ export type BulkGroup = Message<"corvo.v1.BulkGroup"> & {
  * Use `create(BulkGroupSchema)` to create a new message.
  */
 export const BulkGroupSchema: GenMessage<BulkGroup> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 5);
+  messageDesc(file_corvo_v1_bulk, 6);
 
 /**
  * The parameters of `GetBulkTask`.
@@ -483,7 +521,7 @@ export type GetBulkTaskRequest = Message<"corvo.v1.GetBulkTaskRequest"> & {
  * Use `create(GetBulkTaskRequestSchema)` to create a new message.
  */
 export const GetBulkTaskRequestSchema: GenMessage<GetBulkTaskRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 6);
+  messageDesc(file_corvo_v1_bulk, 7);
 
 /**
  * The result of `GetBulkTask`.
@@ -511,7 +549,7 @@ export type GetBulkTaskResponse = Message<"corvo.v1.GetBulkTaskResponse"> & {
  * Use `create(GetBulkTaskResponseSchema)` to create a new message.
  */
 export const GetBulkTaskResponseSchema: GenMessage<GetBulkTaskResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 7);
+  messageDesc(file_corvo_v1_bulk, 8);
 
 /**
  * A bulk action that runs in the background.
@@ -652,7 +690,7 @@ export type BulkTask = Message<"corvo.v1.BulkTask"> & {
  * Use `create(BulkTaskSchema)` to create a new message.
  */
 export const BulkTaskSchema: GenMessage<BulkTask> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 8);
+  messageDesc(file_corvo_v1_bulk, 9);
 
 /**
  * The parameters of `ListBulkTasks`.
@@ -675,7 +713,7 @@ export type ListBulkTasksRequest = Message<"corvo.v1.ListBulkTasksRequest"> & {
  * Use `create(ListBulkTasksRequestSchema)` to create a new message.
  */
 export const ListBulkTasksRequestSchema: GenMessage<ListBulkTasksRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 9);
+  messageDesc(file_corvo_v1_bulk, 10);
 
 /**
  * The result of `ListBulkTasks`.
@@ -703,7 +741,7 @@ export type ListBulkTasksResponse = Message<"corvo.v1.ListBulkTasksResponse"> & 
  * Use `create(ListBulkTasksResponseSchema)` to create a new message.
  */
 export const ListBulkTasksResponseSchema: GenMessage<ListBulkTasksResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 10);
+  messageDesc(file_corvo_v1_bulk, 11);
 
 /**
  * The parameters of `ListBulkItems`.
@@ -755,7 +793,7 @@ export type ListBulkItemsRequest = Message<"corvo.v1.ListBulkItemsRequest"> & {
  * Use `create(ListBulkItemsRequestSchema)` to create a new message.
  */
 export const ListBulkItemsRequestSchema: GenMessage<ListBulkItemsRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 11);
+  messageDesc(file_corvo_v1_bulk, 12);
 
 /**
  * The result of `ListBulkItems`.
@@ -791,7 +829,7 @@ export type ListBulkItemsResponse = Message<"corvo.v1.ListBulkItemsResponse"> & 
  * Use `create(ListBulkItemsResponseSchema)` to create a new message.
  */
 export const ListBulkItemsResponseSchema: GenMessage<ListBulkItemsResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 12);
+  messageDesc(file_corvo_v1_bulk, 13);
 
 /**
  * What a background task did to one job.
@@ -821,7 +859,7 @@ export type BulkItemOutcome = Message<"corvo.v1.BulkItemOutcome"> & {
  * Use `create(BulkItemOutcomeSchema)` to create a new message.
  */
 export const BulkItemOutcomeSchema: GenMessage<BulkItemOutcome> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 13);
+  messageDesc(file_corvo_v1_bulk, 14);
 
 /**
  * The parameters of `CancelBulkTask`.
@@ -858,7 +896,7 @@ export type CancelBulkTaskRequest = Message<"corvo.v1.CancelBulkTaskRequest"> & 
  * Use `create(CancelBulkTaskRequestSchema)` to create a new message.
  */
 export const CancelBulkTaskRequestSchema: GenMessage<CancelBulkTaskRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 14);
+  messageDesc(file_corvo_v1_bulk, 15);
 
 /**
  * The result of `CancelBulkTask`.
@@ -879,7 +917,7 @@ export type CancelBulkTaskResponse = Message<"corvo.v1.CancelBulkTaskResponse"> 
  * Use `create(CancelBulkTaskResponseSchema)` to create a new message.
  */
 export const CancelBulkTaskResponseSchema: GenMessage<CancelBulkTaskResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 15);
+  messageDesc(file_corvo_v1_bulk, 16);
 
 /**
  * The parameters of `WatchBulkTask`.
@@ -900,7 +938,7 @@ export type WatchBulkTaskRequest = Message<"corvo.v1.WatchBulkTaskRequest"> & {
  * Use `create(WatchBulkTaskRequestSchema)` to create a new message.
  */
 export const WatchBulkTaskRequestSchema: GenMessage<WatchBulkTaskRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 16);
+  messageDesc(file_corvo_v1_bulk, 17);
 
 /**
  * An update on a background task's progress.
@@ -928,7 +966,7 @@ export type WatchBulkTaskResponse = Message<"corvo.v1.WatchBulkTaskResponse"> & 
  * Use `create(WatchBulkTaskResponseSchema)` to create a new message.
  */
 export const WatchBulkTaskResponseSchema: GenMessage<WatchBulkTaskResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 17);
+  messageDesc(file_corvo_v1_bulk, 18);
 
 /**
  * Applies one action, such as a retry or a deletion, to many jobs. Corvo selects all the jobs first, and then treats

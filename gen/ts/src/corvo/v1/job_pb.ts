@@ -1191,7 +1191,7 @@ export type HoldJobRequest = Message<"corvo.v1.HoldJobRequest"> & {
 
   /**
    * An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes appear as
-   * the reason in the job's event.
+   * the reason of the hold and in the job's event.
    *
    * @generated from field: string note = 123;
    */

@@ -107,7 +107,7 @@ export type LiveTotals = Message<"corvo.v1.LiveTotals"> & {
   held: bigint;
 
   /**
-   * The number of recent error groups that have dead jobs, and are neither resolved nor muted.
+   * The number of recent error groups that have dead or parked jobs, and are neither resolved nor muted.
    *
    * @generated from field: int64 open_error_groups = 11;
    */

@@ -10,7 +10,7 @@ import { handOverToFirstKey } from "../../api/identity.js";
 import { serverNow } from "../../api/server-status.js";
 import { signIn, useSession } from "../../api/session.js";
 import { corvo, flag } from "../../api/shell.js";
-import { useAct } from "../../components/act.js";
+import { useActOnce } from "../../components/act.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
 import { useLive } from "../../live/use-live.js";
@@ -42,7 +42,7 @@ function lifetimesUntil(endMs: number | undefined) {
 
 /** Creates a key and shows it once. */
 export function KeyDialog({ onClose }: { onClose(): void }) {
-  const act = useAct();
+  const act = useActOnce();
   const queries = useQueryClient();
   const { who } = useSession();
   const isFirst = who.open;

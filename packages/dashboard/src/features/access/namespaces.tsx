@@ -5,7 +5,7 @@ import { call } from "../../api/call.js";
 import { enterNamespace } from "../../api/namespace.js";
 import { serverAdmin, useSession } from "../../api/session.js";
 import { corvo, flag } from "../../api/shell.js";
-import { useAct } from "../../components/act.js";
+import { useAct, useActOnce } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
 import { Age } from "../../components/data.js";
 import { DestroyDialog, Dialog } from "../../components/dialog.js";
@@ -134,7 +134,7 @@ const columns: Column<Namespace>[] = [
 ];
 
 function CreateDialog({ onClose }: { onClose(): void }) {
-  const act = useAct();
+  const act = useActOnce();
   const [name, setName] = useState("");
   const [shard, setShard] = useState("");
   const shards = usePolled("cluster")?.groups ?? [];

@@ -52,7 +52,7 @@ export default function AuditPage() {
         summary={
           logs.data && (
             <>
-              <b>{count(total, "change")} recorded.</b>
+              <b>{count(total, "entry", "entries")}.</b>
               {who.namespace === "default" && !who.serverAdmin && " Changes made by admins are only visible to admins."}
             </>
           )

@@ -6,7 +6,7 @@ import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import { useRef, useState } from "react";
 import { describeError } from "../../api/errors.js";
 import { decide } from "../../api/job-calls.js";
-import { send } from "../../api/send.js";
+import { send, type Unanswered } from "../../api/send.js";
 import { showFailure, useRefresh } from "../../components/act.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
@@ -14,6 +14,7 @@ import { toast } from "../../components/toast.js";
 import { holdText, isQuestion } from "../../words/holds.js";
 import { count, exact } from "../../words/numbers.js";
 import { actionText, actionTitle, actionWords } from "./actions.js";
+import { HoldList } from "./hold-list.js";
 import { OneAtATime } from "./one-at-a-time.js";
 import { fewJobs } from "./plan.js";
 
@@ -37,14 +38,15 @@ export function DecideDialog({ action, selected, onClose, onDone }: DecideProps)
   const decidable = held.filter(({ holds: [hold] }) => !isQuestion(hold) && hold.kind !== HoldKind.RESERVATION);
   // If a request fails, another press of the button continues with the jobs that have no outcome yet.
   const outcomes = useRef(new Map<string, "decided" | "stale">()).current;
+  const unanswered = useRef<Unanswered>(new Map()).current;
   const decideOne = async ({ id, holds }: JobSummary): Promise<boolean> => {
     const call = decide(action, id, holds[0].id, note);
     try {
-      await send(transport, call);
+      await send(transport, call, unanswered);
       outcomes.set(id, "decided");
     } catch (cause) {
       if (["STALE_HOLD", "NOT_FOUND"].includes(describeError(cause).reason)) outcomes.set(id, "stale");
-      else showFailure(call, cause);
+      else showFailure(cause, true);
     }
     return outcomes.has(id);
   };
@@ -60,7 +62,11 @@ export function DecideDialog({ action, selected, onClose, onDone }: DecideProps)
     onDone?.();
     return true;
   };
-  const reasons = [...Map.groupBy(decidable, ({ holds }) => holdText(holds[0]))];
+  const alike = Map.groupBy(decidable, ({ holds }) => holdText(holds[0]));
+  // What an operator has noted is never left out.
+  const listed = Array.from(alike.values(), (jobs) => ({ hold: jobs[0].holds[0], count: jobs.length })).filter(
+    ({ hold }, i) => hold.kind === HoldKind.OPERATOR || i < reasonsShown,
+  );
   const text = actionText(action, decidable.length);
   return (
     <Dialog
@@ -72,17 +78,7 @@ export function DecideDialog({ action, selected, onClose, onDone }: DecideProps)
       onAct={() => run().finally(refresh)}
       onClose={onClose}
     >
-      <ul className="messages" aria-label="Holds">
-        {reasons.slice(0, reasonsShown).map(([reason, jobs]) => (
-          <li key={reason}>
-            <span>{reason}</span>
-            <span className="n">{exact(jobs.length)}</span>
-          </li>
-        ))}
-        {reasons.length > reasonsShown && (
-          <li className="muted">and {count(reasons.length - reasonsShown, "other reason")}</li>
-        )}
-      </ul>
+      <HoldList holds={listed} jobs={decidable.length} />
       {destroys && <p>Rejected jobs become dead. If you retry them, they are held again.</p>}
       {held.length < selected.length && <p>This skips {count(selected.length - held.length, "job")} without a hold.</p>}
       <OneAtATime jobs={held.length - decidable.length} onLeave={onClose} />

@@ -18,6 +18,7 @@ import { clock } from "../../words/time.js";
 import { actionWords, type BulkAction } from "./actions.js";
 import { Canary } from "./canary.js";
 import { DecideDialog } from "./decide-dialog.js";
+import { HoldList } from "./hold-list.js";
 import { OneAtATime } from "./one-at-a-time.js";
 import { Pace, Plan } from "./plan.js";
 import { SelectedPlan } from "./selected-plan.js";
@@ -100,7 +101,8 @@ function Matching({ query, nowMs, message, onMessage, ...props }: MatchingProps)
       steps={
         data && (
           <>
-            <Counted preview={data} action={props.action} query={query}>
+            <Counted preview={data} action={props.action} query={query} left={left ?? 0n}>
+              <HoldList holds={data.holds} jobs={data.eligible} />
               <ErrorMessages preview={data} message={message} onMessage={onMessage} />
               <OneAtATime jobs={undecidable(props.action, data)} onLeave={props.onClose} />
             </Counted>
@@ -176,11 +178,13 @@ interface CountedProps {
   preview: PreviewBulkResponse;
   action: BulkAction;
   query: string;
+  /** The eligible jobs, without one that was retried as a test. */
+  left: bigint;
   children: ReactNode;
 }
 
 /** Shows the jobs that the preview has found. */
-function Counted({ preview, action, query, children }: CountedProps) {
+function Counted({ preview, action, query, left, children }: CountedProps) {
   const at = useRef(serverNow()).current;
   const { count: found, eligible, groups } = preview;
   return (
@@ -195,7 +199,7 @@ function Counted({ preview, action, query, children }: CountedProps) {
         </div>
         <div>
           <dt>To {actionWords[action].verb.toLowerCase()}</dt>
-          <dd>{exact(eligible)}</dd>
+          <dd>{exact(left)}</dd>
         </div>
         {found > eligible && (
           <div>

@@ -4,7 +4,7 @@ import { type BulkRequestSchema, BulkService } from "@corvo/gen/corvo/v1/bulk_pb
 import { type ReactNode, useId, useState } from "react";
 import { call } from "../../api/call.js";
 import { useSession } from "../../api/session.js";
-import { useAct } from "../../components/act.js";
+import { useActOnce } from "../../components/act.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import { count, duration } from "../../words/numbers.js";
@@ -49,7 +49,7 @@ export const fewJobs = 100;
 
 /** The confirmation step of a bulk action. It collects the remaining options and sends the request. */
 export function Plan({ action, jobs, request, again, where, minutes = "", steps, children, ...props }: ConfirmProps) {
-  const act = useAct();
+  const act = useActOnce();
   const follow = useFollowTask();
   const mayFollow = useSession().may(BulkService.method.getBulkTask);
   const [typedQueue, setQueue] = useState("");

@@ -7,7 +7,7 @@ import { type EnqueueRequest, EnqueueRequestSchema, WorkerService } from "@corvo
 import { useState } from "react";
 import { call } from "../../api/call.js";
 import { corvo, flag } from "../../api/shell.js";
-import { useAct } from "../../components/act.js";
+import { useActOnce } from "../../components/act.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
 import { JsonField, jsonError } from "../../components/json-field.js";
@@ -26,7 +26,7 @@ export interface EnqueueProps {
 
 /** Adds a job, and opens it. */
 export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps) {
-  const act = useAct();
+  const act = useActOnce();
   const firstQueue = like?.queue ?? given;
   const [typedQueue, setQueue] = useState(firstQueue);
   const queue = typedName(typedQueue, firstQueue);

@@ -124,12 +124,12 @@ function Differences({ group: { id } }: { group: ErrorGroup }) {
             <div className="cap">
               <h2>What the failed jobs have in common</h2>
               <span className="t-12 muted">
-                {exact(failed)} failed, compared with {exact(completed)} completed
+                {exact(failed)} had this error, compared with {exact(completed)} that completed without it
               </span>
             </div>
             {shared.length === 0 ? (
               <p className="muted">
-                {completed === 0 ? "This queue has no completed jobs to compare with." : "Nothing stands out."}
+                {completed === 0 ? "This queue has no other completed jobs to compare with." : "Nothing stands out."}
               </p>
             ) : (
               <DataTable

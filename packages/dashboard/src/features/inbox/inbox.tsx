@@ -184,6 +184,7 @@ function Item({ job, to, isCurrent, now, dueMs }: ItemProps) {
         </span>
         <span className="muted">
           {job.queue}
+          {job.holds[0]?.actor && ` · held by ${job.holds[0].actor}`}
           {deadlineMs && <span className="tone s-held"> · {duration(deadlineMs - now)} left</span>}
         </span>
         <span className="n muted">{job.costUsd > 0 && money(job.costUsd)}</span>

@@ -1,8 +1,9 @@
 // The page for one limit. It lists the keys with the most pending jobs, and the running jobs that hold those keys.
+
 import { type Limit, type LimitKey, LimitKeyState, LimitService } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { useState } from "react";
 import { call } from "../../api/call.js";
-import { useNow } from "../../api/server-status.js";
+import { serverNow, useNow } from "../../api/server-status.js";
 import { corvo } from "../../api/shell.js";
 import { useAct } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
@@ -22,6 +23,7 @@ import { jobsWhere } from "../../words/addresses.js";
 import { inQuotes } from "../../words/conditions.js";
 import { capacityText, keyName, rateText } from "../../words/flow.js";
 import { duration, exact } from "../../words/numbers.js";
+import { pausedText } from "../../words/pauses.js";
 import { clock, msOf } from "../../words/time.js";
 import { shown } from "../../words/untrusted.js";
 import * as calls from "./calls.js";
@@ -140,6 +142,7 @@ function Keys({ limit, only }: { limit: Limit; only: string }) {
     const resumeItem: MenuItem = {
       label: "Resume",
       icon: "resume",
+      hint: pausedText(edited, serverNow()),
       call: resume,
       act: () => void act(resume, { done: `Resumed ${keyName(edited.key)}` }),
     };

@@ -1,11 +1,14 @@
 // The actions for one queue, and their dialogs.
+
 import type { ClearQueueResponse, Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { type ReactNode, useState } from "react";
-import { useAct, useDryRun } from "../../components/act.js";
+import { serverNow } from "../../api/server-status.js";
+import { useAct, useActOnce, useDryRun } from "../../components/act.js";
 import { DestroyDialog, Dialog } from "../../components/dialog.js";
 import type { MenuItem } from "../../components/menu.js";
 import { NoteDialog } from "../../components/note-dialog.js";
 import { Failed } from "../../components/panel-state.js";
+import { pauseText } from "../../components/queue-texts.js";
 import { count } from "../../words/numbers.js";
 import * as calls from "./calls.js";
 
@@ -52,21 +55,16 @@ export function useQueueActions(onDestroyed?: () => void) {
       }),
   });
   /** A queue that a pattern has paused can be resumed only together with the pattern's other queues. */
-  const resumeItem = ({ name, pausedByPattern, pauseId }: Queue) =>
-    pausedByPattern && isInOwnNamespace(name)
-      ? resumePattern(pausedByPattern, pauseId)
-      : {
-          label: "Resume",
-          icon: "resume" as const,
-          call: calls.resume(name, pauseId),
-          act: () => resume(name, pauseId),
-        };
+  const resumeItem = (queue: Queue) => {
+    const { name, pausedByPattern, pauseId } = queue;
+    const hint = pauseText(queue, serverNow());
+    if (pausedByPattern && isInOwnNamespace(name)) return { ...resumePattern(pausedByPattern, pauseId), hint };
+    const call = calls.resume(name, pauseId);
+    return { label: "Resume", icon: "resume" as const, hint, call, act: () => resume(name, pauseId) };
+  };
   const groupMenu = (pattern: string, queues: readonly Queue[]): MenuItem[] => {
-    const pauseIds = new Map(
-      queues.filter((one) => one.pausedByPattern).map((one) => [one.pausedByPattern, one.pauseId]),
-    );
-    const resumes = Array.from(pauseIds, ([paused, pauseId]) => resumePattern(paused, pauseId));
-    return [...(pauseIds.has(pattern) ? [] : [pausePattern(pattern)]), ...resumes];
+    const paused = new Map(queues.filter((one) => one.pausedByPattern).map((one) => [one.pausedByPattern, one]));
+    return [...(paused.has(pattern) ? [] : [pausePattern(pattern)]), ...Array.from(paused.values(), resumeItem)];
   };
 
   const clear = (queue: Queue): void => setDialog(<ClearDialog queue={queue} onClose={close} />);
@@ -149,7 +147,7 @@ function DeleteQueueDialog({
 const notCounted = "The jobs have not been counted yet";
 
 function ClearDialog({ queue: { name }, onClose }: QueueDialogProps) {
-  const act = useAct();
+  const act = useActOnce();
   const [includeWorkflows, setIncludeWorkflows] = useState(false);
   const [keepDelayed, setKeepDelayed] = useState(false);
   const call = calls.clear(name, includeWorkflows, keepDelayed);

@@ -24,9 +24,13 @@ export function Storage({ queue }: { queue: Queue }) {
   const { name, retention, textIndex } = queue;
 
   /** Makes a change, after a confirmation if it can delete jobs. Resolves with true if nothing more is to be shown. */
-  const change = async (seen: Queue, call: Call, after: RetentionChange): Promise<boolean> => {
+  const change = async (seen: Queue, call: Call, changed?: RetentionChange): Promise<boolean> => {
     const save = () => saveEdit(seen, call, { done: `Retention of ${name} saved` });
-    const losses = retentionLosses(seen.retention, after, defaults);
+    // A save after a conflict replaces a retention that the user did not begin with.
+    const current = await readQueue(name);
+    if (current === undefined) return false;
+    const after = changed === undefined ? {} : { ...current.retention, ...changed };
+    const losses = retentionLosses(current.retention, after, defaults);
     if (losses === "") return Boolean(await save());
     setDialog(
       <Dialog
@@ -45,12 +49,12 @@ export function Storage({ queue }: { queue: Queue }) {
   const edit = async (): Promise<void> => {
     const seen = await readQueue(name);
     if (seen === undefined) return;
-    const save = (call: Call, after: RetentionChange) => change(seen, call, after);
+    const save = (call: Call, changed: RetentionChange) => change(seen, call, changed);
     setDialog(<RetentionDialog queue={seen} defaults={defaults} onSave={save} onClose={close} />);
   };
   const reset = async (): Promise<void> => {
     const seen = await readQueue(name);
-    if (seen !== undefined) await change(seen, calls.removeRetention(name), {});
+    if (seen !== undefined) await change(seen, calls.removeRetention(name));
   };
   const toggleIndex = calls.setTextIndex(name, !textIndex);
 
@@ -133,8 +137,8 @@ const defaultText = (ms: bigint | undefined): string =>
 interface RetentionDialogProps {
   queue: Queue;
   defaults: Retention | undefined;
-  /** Receives the call, and the queue's own settings as they will be afterwards. */
-  onSave(call: Call, after: RetentionChange): Promise<boolean>;
+  /** Receives the call, and the fields that it changes. */
+  onSave(call: Call, changed: RetentionChange): Promise<boolean>;
   onClose(): void;
 }
 
@@ -173,7 +177,7 @@ function RetentionDialog({ queue: { name, retention }, defaults, onSave, onClose
         (Object.keys(changed).length === 0 ? "Nothing has changed" : undefined)
       }
       call={call}
-      onAct={() => onSave(call, { ...retention, ...changed })}
+      onAct={() => onSave(call, changed)}
       onClose={onClose}
     >
       {fields.map(({ field, text, ...input }) => (

@@ -4,9 +4,9 @@ import { useInfiniteQuery } from "@connectrpc/connect-query";
 import { type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { useState } from "react";
 import { call } from "../../api/call.js";
-import { useNow } from "../../api/server-status.js";
+import { serverNow, useNow } from "../../api/server-status.js";
 import { corvo } from "../../api/shell.js";
-import { useAct } from "../../components/act.js";
+import { useAct, useActOnce } from "../../components/act.js";
 import { ActionButton, Button } from "../../components/button.js";
 import { Age, Amount, StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
@@ -18,6 +18,7 @@ import { type Column, DataTable } from "../../components/table.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { dueIn, exact } from "../../words/numbers.js";
+import { pausedText } from "../../words/pauses.js";
 import type { StateName } from "../../words/states.js";
 import { clock, msOf } from "../../words/time.js";
 import { ScheduleDialog } from "./schedule-dialog.js";
@@ -196,8 +197,11 @@ interface ActionsProps {
   onDelete(): void;
 }
 
-function Actions({ schedule: { name, paused, pauseId, set }, onEdit, onDelete }: ActionsProps) {
+function Actions({ schedule, onEdit, onDelete }: ActionsProps) {
+  const { name, paused, pauseId, set } = schedule;
+  const hint = pausedText(schedule, serverNow());
   const act = useAct();
+  const actOnce = useActOnce();
   const pause = (): void => void act(pauseCall(name), { done: `Paused ${name}`, undoPause: resume });
   const resume = (seenId: string): void => void act(resumeCall(name, seenId), { done: `Resumed ${name}` });
   const items: MenuItem[] = [
@@ -206,10 +210,10 @@ function Actions({ schedule: { name, paused, pauseId, set }, onEdit, onDelete }:
       icon: "resume",
       call: runCall(name),
       hint: "enqueue an extra job",
-      act: () => void act(runCall(name), { done: `Enqueued a job for ${name}` }),
+      act: () => void actOnce(runCall(name), { done: `Enqueued a job for ${name}` }),
     },
     paused
-      ? { label: "Resume", icon: "resume", call: resumeCall(name, pauseId), act: () => resume(pauseId) }
+      ? { label: "Resume", icon: "resume", hint, call: resumeCall(name, pauseId), act: () => resume(pauseId) }
       : { label: "Pause", icon: "pause", call: pauseCall(name), act: pause },
   ];
   // Only the application's code changes or deletes a schedule of a set.

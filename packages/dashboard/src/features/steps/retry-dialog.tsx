@@ -5,7 +5,7 @@ import { type PreviewedStep, StepKind, StepService, StepState } from "@corvo/gen
 import { useState } from "react";
 import { type RetryChoice, retry } from "../../api/job-calls.js";
 import { useSession } from "../../api/session.js";
-import { useAct } from "../../components/act.js";
+import { useActOnce } from "../../components/act.js";
 import { StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { Failed } from "../../components/panel-state.js";
@@ -33,7 +33,7 @@ interface RetryDialogProps {
 }
 
 export function RetryDialog({ job, from = {}, onClose }: RetryDialogProps) {
-  const act = useAct();
+  const act = useActOnce();
   const [seen] = useState(job);
   const { data, error } = useQuery(
     StepService.method.previewRetry,

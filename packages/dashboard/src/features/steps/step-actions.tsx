@@ -4,7 +4,7 @@ import { type StepRecord, StepService, type UnreadSignal } from "@corvo/gen/corv
 import { useState } from "react";
 import { decide } from "../../api/job-calls.js";
 import { deleteSignals, signal } from "../../api/step-calls.js";
-import { useAct } from "../../components/act.js";
+import { useAct, useActOnce } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
@@ -83,7 +83,7 @@ function AnswerDialog({ jobId, step, verb, onClose }: JobDialogProps & Answer) {
 
 /** Sends a signal. If several people answer the same `wait`, only the first signal is sent, so that none is left over. */
 export function SignalDialog({ jobId, wait, onClose }: JobDialogProps & { wait?: StepRecord }) {
-  const act = useAct();
+  const act = useActOnce();
   const [name, setName] = useState(wait?.signals[0] ?? "");
   const [value, setValue] = useState("true");
   const fault = jsonError(value);

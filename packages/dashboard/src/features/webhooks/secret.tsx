@@ -1,7 +1,7 @@
 // Shows signing secrets, and replaces that of a webhook. The server reveals a webhook's secret only when it creates it.
 import type { Webhook } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { useState } from "react";
-import { useAct } from "../../components/act.js";
+import { useActOnce } from "../../components/act.js";
 import { Button } from "../../components/button.js";
 import { copyText } from "../../components/copy.js";
 import { Dialog } from "../../components/dialog.js";
@@ -26,7 +26,7 @@ export function NewSecretDialog({ secret, onClose }: { secret: string; onClose()
 }
 
 export function ReplaceSecretDialog({ webhook, onClose }: { webhook: Webhook; onClose(): void }) {
-  const act = useAct();
+  const act = useActOnce();
   const [secret, setSecret] = useState("");
   if (secret !== "") return <NewSecretDialog secret={secret} onClose={onClose} />;
   const replace = replaceSecret(webhook);

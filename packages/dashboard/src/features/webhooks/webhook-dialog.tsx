@@ -4,7 +4,7 @@ import { useState } from "react";
 import { call } from "../../api/call.js";
 import { useSession } from "../../api/session.js";
 import { corvo, flag } from "../../api/shell.js";
-import { useAct } from "../../components/act.js";
+import { useActOnce } from "../../components/act.js";
 import { Dialog } from "../../components/dialog.js";
 import { useEdit } from "../../components/edit.js";
 import { TextField } from "../../components/form.js";
@@ -17,7 +17,7 @@ function namesIn(text: string, stored: string[] = []): string[] {
 
 /** Adds or changes a webhook. The secret of a new one is shown once. */
 export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose(): void }) {
-  const act = useAct();
+  const act = useActOnce();
   const edit = useEdit();
   const [url, setUrl] = useState(webhook?.url ?? "");
   const [events, setEvents] = useState(webhook?.events.join(", ") ?? "completed, dead");

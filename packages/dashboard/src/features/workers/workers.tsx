@@ -3,6 +3,7 @@
 import { ClusterService, type Worker } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { shortQueueList } from "@corvo/sdk/where";
 import { call } from "../../api/call.js";
+import { serverNow } from "../../api/server-status.js";
 import { corvo } from "../../api/shell.js";
 import { useAct } from "../../components/act.js";
 import { Age, Slots, StateMark } from "../../components/data.js";
@@ -14,6 +15,7 @@ import { type Column, DataTable, useStableOrder } from "../../components/table.j
 import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
+import { pausedText } from "../../words/pauses.js";
 
 const { quietWorker, stopWorker, resumeWorker, listWorkers } = ClusterService.method;
 const quiet = (id: string) => call(quietWorker, { id }, corvo("worker", "quiet", id));
@@ -104,7 +106,9 @@ function Status({ worker }: { worker: Worker }) {
   return worker.active > 0n ? <StateMark state="active" word="has jobs" /> : <span className="faint">idle</span>;
 }
 
-function Actions({ worker: { id, order, pauseId } }: { worker: Worker }) {
+function Actions({ worker }: { worker: Worker }) {
+  const { id, order, pauseId } = worker;
+  const hint = pausedText(worker, serverNow());
   const act = useAct();
   const resume = (seenId: string): void => void act(resumeCall(id, seenId), { done: `Resumed ${id}` });
   const items: MenuItem[] = [
@@ -118,7 +122,9 @@ function Actions({ worker: { id, order, pauseId } }: { worker: Worker }) {
             act: () => void act(quiet(id), { done: `${id} will take no new jobs`, undoPause: resume }),
           },
         ]
-      : [{ label: "Resume", icon: "resume" as const, call: resumeCall(id, pauseId), act: () => resume(pauseId) }]),
+      : [
+          { label: "Resume", icon: "resume" as const, hint, call: resumeCall(id, pauseId), act: () => resume(pauseId) },
+        ]),
     {
       label: "Stop",
       icon: "cancelled",

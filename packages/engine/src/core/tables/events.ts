@@ -87,7 +87,7 @@ export type EventLog = Pick<
 const eventBytes = 1 + 4 * 8 + 4 + 4 * 8;
 const extraBytes = 96;
 /** Reasons are truncated to this length. */
-const eventReasonBytesMax = 256;
+export const eventReasonBytesMax = 256;
 
 /**
  * The most recent events, limited by their number and by the size of their data. Events are not part of the state hash:

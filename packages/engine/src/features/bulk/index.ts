@@ -13,6 +13,7 @@ import {
   BulkTaskTextSchema,
 } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
 import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import type { Hold } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { DeleteJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
 import { MoveJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { bulkActions, isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
@@ -194,6 +195,11 @@ export const bulk = defineFeature({
       if (action === "cancel") return mayAskToCancel(s, row);
       if (action === "hold") return !rules.some(({ needsDecision }) => needsDecision);
       return !rules[0].needsIdFor?.includes(action === "approve" ? "approved" : "rejected");
+    },
+    /** Returns the hold to which a bulk approval or rejection of a job would apply. */
+    firstHold(s, _tenant, seq: number): Hold | undefined {
+      const row = liveJobRow(s, seq);
+      return row === -1 ? undefined : holdsOf(s, row)[0];
     },
     /** Reports whether a bulk action on an unfinished job fails without `force`. */
     needsForce(s, _tenant, seq: number, action: "cancel" | "delete"): boolean {

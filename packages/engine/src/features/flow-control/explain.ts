@@ -9,7 +9,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import { resumesAttempt, schedulerFlag, schedulerList } from "../../core/tables/queues.js";
 import { none } from "./columns.js";
 import { capacityOf } from "./keys.js";
-import { holdersOf, isInScope, opensAtMs, pauseIdOfKey } from "./limits.js";
+import { holdersOf, isInScope, opensAtMs, pauseIdOfKey, pauseOfKey } from "./limits.js";
 import { fits, schedulerOf } from "./scheduler.js";
 import { flowOf, unitsMax } from "./state.js";
 import { isOpenFor } from "./tables.js";
@@ -82,7 +82,8 @@ function describeClosedKey(
     const until = untilMs === undefined ? "until someone resumes it" : `until ${formatTime(keys.timerMs.get(row))}`;
     const message = `Limit ${name} is paused${forKey} ${until}.`;
     const remedy = { action: RemedyAction.RESUME_LIMIT, ...target, pauseId: pauseIdOfKey(flow, row) };
-    return { ...reason, message, detail: "paused", remedy };
+    const pause = pauseOfKey(flow, row);
+    return { ...reason, message, detail: "paused", actor: pause?.actor, atMs: pause?.atMs, remedy };
   }
   if (breaker !== undefined && keys.state.get(row) === LimitKeyState.TRIPPED) {
     // The error can be that of a job in any of the limit's queues.

@@ -19,7 +19,7 @@ import { encode, encodeUtf8, equalBytes, textOf } from "../../core/tables/bytes.
 import { noNamespace } from "../../core/tables/entities.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { nameFor, ownNameFor, type Tenant, tenantOf } from "../../core/tenant.js";
-import { notePause, noteResume, type Pausable, pauseIdOf } from "../../lifecycle/pauses.js";
+import { notePause, noteResume, type Pausable, pauseIdOf, pauseOf } from "../../lifecycle/pauses.js";
 import { describeBreaker, keyOfBreaker, remember } from "./breaker.js";
 import { none } from "./columns.js";
 import {
@@ -306,6 +306,11 @@ export function pauseIdOfKey(flow: FlowState, key: number): string | undefined {
   return pauseIdOf(flow.s, pausableKey(flow.limitOf(key), flow.keys.name(key)));
 }
 
+export function pauseOfKey(flow: FlowState, key: number) {
+  if (flow.keys.state.get(key) !== LimitKeyState.PAUSED) return undefined;
+  return pauseOf(flow.s, pausableKey(flow.limitOf(key), flow.keys.name(key)));
+}
+
 function changeBreaker(s: State, name: string, key: string, change: (limit: Limit, key: number) => void) {
   if (s.level < 2) return refuse("UNSUPPORTED", "Circuit breakers need engine level 2.");
   const limit = findLimitToChange(s, name);
@@ -384,6 +389,7 @@ function describeKey(flow: FlowState, tenant: Tenant, key: number, nowMs: number
     burst: keys.ownBurst.get(key),
   };
   const opensMs = opensAtMs(flow, key, nowMs);
+  const pause = pauseOfKey(flow, key);
   return {
     key: keys.name(key),
     state: shownStateOf(flow, limit, key),
@@ -395,6 +401,8 @@ function describeKey(flow: FlowState, tenant: Tenant, key: number, nowMs: number
     opensAt: opensMs === undefined ? undefined : timestampFromMs(opensMs),
     holders: holdersOf(flow, tenant, key),
     pauseId: pauseIdOfKey(flow, key),
+    pausedBy: pause?.actor,
+    pausedAt: pause && timestampFromMs(pause.atMs),
     breaker: describeBreaker(limit, key),
   };
 }

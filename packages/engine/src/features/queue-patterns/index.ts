@@ -101,7 +101,7 @@ function pause(s: State, { pattern, note }: PauseQueuesRequest) {
   }
   const queues = queuesMatching(s, s.tenant, pattern);
   for (const queue of queues) applyPauses(s, queue, note);
-  const pauseId = notePause(s, pausablePattern(namespace, pattern));
+  const pauseId = notePause(s, pausablePattern(namespace, pattern), note);
   return { matched: queues.length, pauseId: isNew ? pauseId : undefined };
 }
 

@@ -15,7 +15,7 @@ import { ensure } from "../../core/tables/invariant.js";
 import { jobStateNames } from "../../core/tables/job-table.js";
 import { type Tenant, writtenNameFor } from "../../core/tenant.js";
 import { EnqueueOutcome } from "../../lifecycle/enqueue.js";
-import { notePause, noteResume, pauseIdOf } from "../../lifecycle/pauses.js";
+import { notePause, noteResume, pauseFacts } from "../../lifecycle/pauses.js";
 import { isNamespaceStopped } from "../access/deleted-namespaces.js";
 import { declaredRefusal, putSchedule, removeSchedule } from "./put.js";
 import {
@@ -63,6 +63,8 @@ export interface ScheduleRecord {
   content: Uint8Array;
   paused: boolean;
   pauseId?: string;
+  pausedBy?: string;
+  pausedMs?: number;
   createdMs: number;
   updatedMs: number;
   /** The time of the next run including jitter, or 0 if there is none or it is not known yet. */
@@ -272,7 +274,7 @@ function readSchedule(s: State, tenant: Tenant, schedule: ScheduleRow): Schedule
     id: scheduleId(schedule),
     name: writtenNameFor(s, tenant, namespace, schedule.key),
     content: schedule.bytes,
-    pauseId: paused ? pauseIdOf(s, pausableSchedule(schedule)) : undefined,
+    ...(paused && pauseFacts(s, pausableSchedule(schedule))),
     nextMs: schedule.nextMs === 0 ? 0 : schedule.dueMs,
     lastRunMs: schedule.lastCreatedMs,
     recentOutcomes: Array.from(

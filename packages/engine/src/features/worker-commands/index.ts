@@ -10,7 +10,14 @@ import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
 import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { findNamespace } from "../../core/tenant.js";
-import { notePause, noteResume, type Pausable, pauseIdOf } from "../../lifecycle/pauses.js";
+import {
+  notePause,
+  noteResume,
+  type Pausable,
+  type PauseFacts,
+  pauseFacts,
+  pauseIdOf,
+} from "../../lifecycle/pauses.js";
 
 export type WorkerOrder = "" | "quiet" | "stop";
 const workerOrdersMax = 10_000;
@@ -51,8 +58,8 @@ export const workerCommands = defineFeature({
       const row = orders.count(s) === 0 ? undefined : orders.find(s, findNamespace(s, encodeUtf8(namespace)), id);
       return row === undefined ? "" : row.stop ? "stop" : "quiet";
     },
-    workerPauseId: (s, _tenant, namespace: string, id: string): string | undefined =>
-      pauseIdOf(s, pausableWorker(findNamespace(s, encodeUtf8(namespace)), id)),
+    workerPause: (s, _tenant, namespace: string, id: string): PauseFacts =>
+      pauseFacts(s, pausableWorker(findNamespace(s, encodeUtf8(namespace)), id)),
   },
 });
 

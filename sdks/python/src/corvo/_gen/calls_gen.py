@@ -110,6 +110,7 @@ from .types_gen import (
     BulkPreview,
     BulkGroup,
     BulkErrorMessage,
+    BulkHold,
     BulkTask,
     BulkItemOutcome,
     EventPage,
@@ -215,6 +216,7 @@ from .types_gen import (
     decode_bulk_preview,
     decode_bulk_group,
     decode_bulk_error_message,
+    decode_bulk_hold,
     decode_bulk_task,
     decode_bulk_item_outcome,
     decode_event_page,
@@ -2137,7 +2139,8 @@ class ClientBase(Calls):
         Args:
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
-                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+                first 256 bytes appear as the reason of the hold and in the job's event. The maximum length is
+                4,096 characters.
             if_state: Holds the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -3884,7 +3887,8 @@ class SyncClientBase(SyncCalls):
         Args:
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
-                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+                first 256 bytes appear as the reason of the hold and in the job's event. The maximum length is
+                4,096 characters.
             if_state: Holds the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call

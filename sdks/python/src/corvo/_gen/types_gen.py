@@ -1657,7 +1657,8 @@ def decode_audit_page(message: auth_pb2.ListAuditLogsResponse) -> AuditPage:
 
 @dataclass(frozen=True, slots=True)
 class AuditEntry:
-    """An audit log entry, which records a request that changed something or tried to.
+    """An audit log entry, which records a request that was carried out or whose outcome is unknown. A request that
+    was rejected without changing anything has none.
 
     Attributes:
         id: The entry's number. Later entries have higher numbers.
@@ -2207,12 +2208,14 @@ class HoldInfo:
             never changes: if the job is revised, runs again after it has finished, or asks another question, the
             job gets a hold with a new ID.
         kind: What has put the job on hold.
-        reason: The question, or the reason for the hold. It can be empty.
+        reason: The question, the reason for the hold, or the note of the operator who has held the job. It
+            can be empty.
         step: The name of the step, for the kinds `question` and `reservation`.
         policy: The name of the approval policy, for the kind `policy`.
         amount_usd: How many US dollars the step wants to set aside for its cost. Approving the hold allows
             this amount. It is set only if `kind` is `reservation`.
         created_at: When the hold began.
+        actor: Who has held the job, for the kind `operator`.
     """
 
     id: str
@@ -2222,6 +2225,7 @@ class HoldInfo:
     policy: str | None
     amount_usd: float
     created_at: datetime | None
+    actor: str | None
 
 
 def decode_hold_info(message: hold_pb2.Hold) -> HoldInfo:
@@ -2233,6 +2237,7 @@ def decode_hold_info(message: hold_pb2.Hold) -> HoldInfo:
         policy=message.policy or None,
         amount_usd=message.amount_usd,
         created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
+        actor=message.actor or None,
     )
 
 
@@ -3136,6 +3141,8 @@ class BulkPreview:
             damaged on disk. At most 100 are listed.
         error_messages: If the filter names an error group, the five most frequent messages of the matching
             jobs' last errors. Pass one of them as the filter's `error_message` to select only its jobs.
+        holds: For an approval or a rejection, the holds that it would decide. It lists up to 20 different
+            holds of operators, and then up to 5 others.
     """
 
     count: int
@@ -3146,6 +3153,7 @@ class BulkPreview:
     sample: list[str]
     damaged_job_ids: list[str]
     error_messages: list[BulkErrorMessage]
+    holds: list[BulkHold]
 
 
 def decode_bulk_preview(message: bulk_pb2.PreviewBulkResponse) -> BulkPreview:
@@ -3158,6 +3166,7 @@ def decode_bulk_preview(message: bulk_pb2.PreviewBulkResponse) -> BulkPreview:
         sample=[item for item in message.sample],
         damaged_job_ids=[item for item in message.damaged_job_ids],
         error_messages=[decode_bulk_error_message(item) for item in message.error_messages],
+        holds=[decode_bulk_hold(item) for item in message.holds],
     )
 
 
@@ -3206,6 +3215,26 @@ class BulkErrorMessage:
 def decode_bulk_error_message(message: bulk_pb2.BulkErrorMessage) -> BulkErrorMessage:
     return BulkErrorMessage(
         message=message.message,
+        count=message.count,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class BulkHold:
+    """The eligible jobs whose holds have the same kind, actor and reason.
+
+    Attributes:
+        hold: The hold of one of these jobs.
+        count: The number of jobs.
+    """
+
+    hold: HoldInfo | None
+    count: int
+
+
+def decode_bulk_hold(message: bulk_pb2.BulkHold) -> BulkHold:
+    return BulkHold(
+        hold=decode_hold_info(message.hold) if message.HasField("hold") else None,
         count=message.count,
     )
 

@@ -1174,13 +1174,13 @@ export const OwnedRecordSchema: GenMessage<OwnedRecord> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 14);
 
 /**
- * The details of a paused pattern of queues.
+ * The details of a pause, such as that of a pattern of queues.
  *
  * @generated from message corvo.internal.v1.PausedPattern
  */
 export type PausedPattern = Message<"corvo.internal.v1.PausedPattern"> & {
   /**
-   * Who paused the pattern.
+   * Who has asked for the pause.
    *
    * @generated from field: string actor = 1;
    */
