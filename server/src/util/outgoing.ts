@@ -3,6 +3,7 @@
 // so nothing here runs before a thread needs its first connection.
 
 import http from "node:http";
+import { createRequire } from "node:module";
 
 /**
  * Hosts that a proxy cannot reach on our behalf: this machine, and the service from which a machine in AWS gets the
@@ -11,7 +12,7 @@ import http from "node:http";
 const directHosts = ["localhost", "127.0.0.1", "::1", "169.254.169.254", "fd00:ec2::254"];
 
 /** Loading this module would slow down each command of the CLI. */
-const tls = () => process.getBuiltinModule("node:tls");
+const tls = (): typeof import("node:tls") => createRequire(import.meta.url)("node:tls");
 
 let trustsSystem = false;
 let usesProxy = false;

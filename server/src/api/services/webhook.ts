@@ -28,9 +28,9 @@ import { type Shard, sumOver } from "../../shards/shard.js";
 import { copiesOf, failingSinceMs, withCopies } from "../../shards/webhook-copies.js";
 import { callOf } from "../../util/call-context.js";
 import { toRpcError } from "../../util/messages.js";
-import { versionOf } from "../settings/values.js";
 import type { ServiceDeps } from "./deps.js";
 import { inAllShards } from "./server-settings.js";
+import { versionOf } from "./setting-values.js";
 
 export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookService> => {
   const changes = commands(deps, WebhookService);

@@ -16,9 +16,9 @@ import { belongsToServer } from "../../shards/methods.js";
 import { callIn } from "../../util/call-context.js";
 import { turnsByKey } from "../../util/in-turn.js";
 import type { ServiceDeps } from "../services/deps.js";
+import { actualText, shownText, type Values, valuesOf, versionOf } from "../services/setting-values.js";
 import { assertNamesNoPattern } from "./queue-names.js";
 import { type Reader, type Setting, targets } from "./targets.js";
-import { actualText, shownText, type Values, valuesOf, versionOf } from "./values.js";
 
 /** The `expected_version` of a setting that must not exist yet. */
 const noVersion = "none";

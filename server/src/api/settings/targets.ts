@@ -34,8 +34,8 @@ import type { RpcDeps } from "../../rpc/deps.js";
 import type { ServiceDeps } from "../services/deps.js";
 import { queueMessage, queueRows } from "../services/queue.js";
 import { versionOf as declaredVersion, scheduleMessage } from "../services/schedule.js";
+import { hidden, type Values } from "../services/setting-values.js";
 import { webhookMessage } from "../services/webhook.js";
-import { hidden, type Values } from "./values.js";
 
 /** A setting as it is now. It has neither `message` nor `values` if it does not exist. */
 export interface Setting {

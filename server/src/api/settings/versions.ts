@@ -4,7 +4,7 @@ import type { DescField, DescMethod, Message } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { QueueSchema, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { readsEngine } from "../interceptors/log-index.js";
-import { hasVersion, versionOf } from "./values.js";
+import { hasVersion, versionOf } from "../services/setting-values.js";
 
 type Versioned = Message & { version: string };
 
