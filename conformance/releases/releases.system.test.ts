@@ -131,7 +131,12 @@ async function finishJobs(server: TestServer, { jobs, leases, tenantKey }: Recor
   }
 
   const queues = "plain linked chain-end callbacks paused.mail agents costly limited hourly".split(" ");
-  if (jobs.tripping !== undefined) queues.push("outage");
+  if (jobs.tripping !== undefined) {
+    // The key is still tripped, so a job that has run before first lets any other job go ahead as the probe.
+    expect(await api.take("outage")).toBeUndefined();
+    await server.advance(1000);
+    queues.push("outage");
+  }
   const done: string[] = [];
   for (let lease = await api.take(...queues); lease !== undefined; lease = await api.take(...queues)) {
     await api.post(`ack/${lease.job_id}`, { fence: lease.fence });

@@ -6,7 +6,6 @@ import type { DescMessage } from "@bufbuild/protobuf";
 /** The messages inside these get a reader too. */
 export const readMessages = [
   "corvo.internal.v1.ArchivedJob",
-  "corvo.internal.v1.AttachedValue",
   "corvo.internal.v1.AuditEntry",
   "corvo.internal.v1.BatchFacts",
   "corvo.internal.v1.BulkBlock",
@@ -80,7 +79,6 @@ export const readMessages = [
   "corvo.v1.Undoing",
   "corvo.v1.UnreadSignal",
   "corvo.v1.UsageReport",
-  "corvo.v1.WorkerFacts",
   "corvo.v1.WriteStepsRequest",
   "corvo.v1.WriteStepsResponse",
   "google.protobuf.Timestamp",

@@ -93,7 +93,7 @@ describe.each([
       })[0],
     ).toBe("corvo/options/v1/options.proto");
     expect(ask(route, { case: "allExtensionNumbersOfType", value: "google.protobuf.MethodOptions" })).toMatchObject({
-      value: { extensionNumber: [50002, 50004, 50005, 50010, 50020, 72295728] },
+      value: { extensionNumber: [50002, 50004, 50005, 50006, 50010, 50020, 72295728] },
     });
     expect(ask(route, { case: "allExtensionNumbersOfType", value: "corvo.v1.EnqueueRequest" })).toMatchObject({
       value: { extensionNumber: [] },
@@ -142,5 +142,5 @@ test("the files are enough to rebuild the services, options included", () => {
       .getService("corvo.v1.JobService")
       ?.methods[0].proto.options?.$unknown?.map((u) => u.no)
       .sort(),
-  ).toEqual([50004, 72295728]);
+  ).toEqual([50004, 50006, 72295728]);
 });

@@ -85,7 +85,8 @@ function struct(name: string, fields: StructField[], doc: Doc): Code {
 /** By Go's convention, a parameter whose type says what it is has a single letter. */
 function parameterOf(option: Option): string {
   const { sdk, codec, shape } = option;
-  const letter = { "time.Duration": "d", "time.Time": "t", int: "n" }[codec.go[0]] ?? codec.typeName?.[0]?.toLowerCase();
+  const letter =
+    { "time.Duration": "d", "time.Time": "t", int: "n" }[codec.go[0]] ?? codec.typeName?.[0]?.toLowerCase();
   const lastWord = parameter({ ...option, name: withoutUnit(option).split("_").at(-1) });
   const name = sdk.goParameter || (shape === "list" ? undefined : letter) || lastWord;
   return /^(job|check|item|convert|core|time|max|len|new|string|int)$/.test(name) ? "value" : name;
