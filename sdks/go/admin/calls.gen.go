@@ -3837,7 +3837,7 @@ type BulkPreview struct {
 
 	// For an approval or a rejection, the holds that it would decide. It lists up to 20 different holds of
 	// operators, and then up to 5 others.
-	Holds []BulkHold
+	Holds []HeldJobs
 }
 
 // BulkGroup is the matching jobs that share a queue, a state and the reason why they wait.
@@ -3867,8 +3867,8 @@ type BulkErrorMessage struct {
 	Count int64
 }
 
-// BulkHold is the eligible jobs whose holds have the same kind, actor and reason.
-type BulkHold struct {
+// HeldJobs is the eligible jobs whose holds have the same kind, actor and reason.
+type HeldJobs struct {
 	// Hold is the hold of one of these jobs.
 	Hold *corvo.HoldInfo
 
@@ -5637,7 +5637,7 @@ func decodeBulkPreview(message *corvov1.PreviewBulkResponse) (value BulkPreview)
 	value.Sample = message.GetSample()
 	value.DamagedJobIDs = message.GetDamagedJobIds()
 	value.ErrorMessages = convert.MapList(message.GetErrorMessages(), func(item *corvov1.BulkErrorMessage) BulkErrorMessage { return decodeBulkErrorMessage(item) })
-	value.Holds = convert.MapList(message.GetHolds(), func(item *corvov1.BulkHold) BulkHold { return decodeBulkHold(item) })
+	value.Holds = convert.MapList(message.GetHolds(), func(item *corvov1.HeldJobs) HeldJobs { return decodeHeldJobs(item) })
 	return value
 }
 
@@ -5661,7 +5661,7 @@ func decodeBulkErrorMessage(message *corvov1.BulkErrorMessage) (value BulkErrorM
 	return value
 }
 
-func decodeBulkHold(message *corvov1.BulkHold) (value BulkHold) {
+func decodeHeldJobs(message *corvov1.HeldJobs) (value HeldJobs) {
 	if message == nil {
 		return value
 	}

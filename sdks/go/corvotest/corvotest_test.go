@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/corvotest"
 	"corvo.dev/corvo/internal/servertest/sdktest"
 )
@@ -323,7 +324,7 @@ func TestApply(t *testing.T) {
 	}
 	server := corvotest.Start(t)
 	server.Apply(file)
-	limit, err := server.Client().Limits.Get(t.Context(), "crm")
+	limit, err := admin.New(server.Client()).Limits.Get(t.Context(), "crm")
 	if err != nil || limit.Concurrency != 3 {
 		t.Fatalf("the limit is %+v: %v", limit, err)
 	}

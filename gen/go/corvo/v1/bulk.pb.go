@@ -465,7 +465,7 @@ type PreviewBulkResponse struct {
 	ErrorMessages []*BulkErrorMessage `protobuf:"bytes,240,rep,name=error_messages,json=errorMessages,proto3" json:"error_messages,omitempty"`
 	// For an approval or a rejection, the holds that it would decide. It lists up to 20 different holds of operators, and
 	// then up to 5 others.
-	Holds         []*BulkHold `protobuf:"bytes,300,rep,name=holds,proto3" json:"holds,omitempty"`
+	Holds         []*HeldJobs `protobuf:"bytes,300,rep,name=holds,proto3" json:"holds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -563,7 +563,7 @@ func (x *PreviewBulkResponse) GetErrorMessages() []*BulkErrorMessage {
 	return nil
 }
 
-func (x *PreviewBulkResponse) GetHolds() []*BulkHold {
+func (x *PreviewBulkResponse) GetHolds() []*HeldJobs {
 	if x != nil {
 		return x.Holds
 	}
@@ -571,7 +571,7 @@ func (x *PreviewBulkResponse) GetHolds() []*BulkHold {
 }
 
 // The eligible jobs whose holds have the same kind, actor and reason.
-type BulkHold struct {
+type HeldJobs struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The hold of one of these jobs.
 	Hold *Hold `protobuf:"bytes,1,opt,name=hold,proto3" json:"hold,omitempty"`
@@ -581,20 +581,20 @@ type BulkHold struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *BulkHold) Reset() {
-	*x = BulkHold{}
+func (x *HeldJobs) Reset() {
+	*x = HeldJobs{}
 	mi := &file_corvo_v1_bulk_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *BulkHold) String() string {
+func (x *HeldJobs) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*BulkHold) ProtoMessage() {}
+func (*HeldJobs) ProtoMessage() {}
 
-func (x *BulkHold) ProtoReflect() protoreflect.Message {
+func (x *HeldJobs) ProtoReflect() protoreflect.Message {
 	mi := &file_corvo_v1_bulk_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -606,19 +606,19 @@ func (x *BulkHold) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use BulkHold.ProtoReflect.Descriptor instead.
-func (*BulkHold) Descriptor() ([]byte, []int) {
+// Deprecated: Use HeldJobs.ProtoReflect.Descriptor instead.
+func (*HeldJobs) Descriptor() ([]byte, []int) {
 	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{4}
 }
 
-func (x *BulkHold) GetHold() *Hold {
+func (x *HeldJobs) GetHold() *Hold {
 	if x != nil {
 		return x.Hold
 	}
 	return nil
 }
 
-func (x *BulkHold) GetCount() int64 {
+func (x *HeldJobs) GetCount() int64 {
 	if x != nil {
 		return x.Count
 	}
@@ -1646,8 +1646,8 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
 	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\x12B\n" +
 	"\x0eerror_messages\x18\xf0\x01 \x03(\v2\x1a.corvo.v1.BulkErrorMessageR\rerrorMessages\x12)\n" +
-	"\x05holds\x18\xac\x02 \x03(\v2\x12.corvo.v1.BulkHoldR\x05holds\"L\n" +
-	"\bBulkHold\x12\"\n" +
+	"\x05holds\x18\xac\x02 \x03(\v2\x12.corvo.v1.HeldJobsR\x05holds\"L\n" +
+	"\bHeldJobs\x12\"\n" +
 	"\x04hold\x18\x01 \x01(\v2\x0e.corvo.v1.HoldR\x04hold\x12\x1c\n" +
 	"\x05count\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\"R\n" +
 	"\x10BulkErrorMessage\x12 \n" +
@@ -1759,7 +1759,7 @@ var file_corvo_v1_bulk_proto_goTypes = []any{
 	(*BulkResponse)(nil),           // 1: corvo.v1.BulkResponse
 	(*PreviewBulkRequest)(nil),     // 2: corvo.v1.PreviewBulkRequest
 	(*PreviewBulkResponse)(nil),    // 3: corvo.v1.PreviewBulkResponse
-	(*BulkHold)(nil),               // 4: corvo.v1.BulkHold
+	(*HeldJobs)(nil),               // 4: corvo.v1.HeldJobs
 	(*BulkErrorMessage)(nil),       // 5: corvo.v1.BulkErrorMessage
 	(*BulkGroup)(nil),              // 6: corvo.v1.BulkGroup
 	(*GetBulkTaskRequest)(nil),     // 7: corvo.v1.GetBulkTaskRequest
@@ -1789,8 +1789,8 @@ var file_corvo_v1_bulk_proto_depIdxs = []int32{
 	23, // 4: corvo.v1.PreviewBulkResponse.expires_at:type_name -> google.protobuf.Timestamp
 	6,  // 5: corvo.v1.PreviewBulkResponse.groups:type_name -> corvo.v1.BulkGroup
 	5,  // 6: corvo.v1.PreviewBulkResponse.error_messages:type_name -> corvo.v1.BulkErrorMessage
-	4,  // 7: corvo.v1.PreviewBulkResponse.holds:type_name -> corvo.v1.BulkHold
-	24, // 8: corvo.v1.BulkHold.hold:type_name -> corvo.v1.Hold
+	4,  // 7: corvo.v1.PreviewBulkResponse.holds:type_name -> corvo.v1.HeldJobs
+	24, // 8: corvo.v1.HeldJobs.hold:type_name -> corvo.v1.Hold
 	9,  // 9: corvo.v1.GetBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
 	23, // 10: corvo.v1.BulkTask.created_at:type_name -> google.protobuf.Timestamp
 	23, // 11: corvo.v1.BulkTask.updated_at:type_name -> google.protobuf.Timestamp

@@ -115,10 +115,10 @@ class PreviewBulkResponse(_message.Message):
     log_index: int
     damaged_job_ids: _containers.RepeatedScalarFieldContainer[str]
     error_messages: _containers.RepeatedCompositeFieldContainer[BulkErrorMessage]
-    holds: _containers.RepeatedCompositeFieldContainer[BulkHold]
-    def __init__(self, count: _Optional[int] = ..., eligible: _Optional[int] = ..., token: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., groups: _Optional[_Iterable[_Union[BulkGroup, _Mapping]]] = ..., sample: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ..., error_messages: _Optional[_Iterable[_Union[BulkErrorMessage, _Mapping]]] = ..., holds: _Optional[_Iterable[_Union[BulkHold, _Mapping]]] = ...) -> None: ...
+    holds: _containers.RepeatedCompositeFieldContainer[HeldJobs]
+    def __init__(self, count: _Optional[int] = ..., eligible: _Optional[int] = ..., token: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., groups: _Optional[_Iterable[_Union[BulkGroup, _Mapping]]] = ..., sample: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ..., error_messages: _Optional[_Iterable[_Union[BulkErrorMessage, _Mapping]]] = ..., holds: _Optional[_Iterable[_Union[HeldJobs, _Mapping]]] = ...) -> None: ...
 
-class BulkHold(_message.Message):
+class HeldJobs(_message.Message):
     __slots__ = ("hold", "count")
     HOLD_FIELD_NUMBER: _ClassVar[int]
     COUNT_FIELD_NUMBER: _ClassVar[int]

@@ -925,7 +925,7 @@ export interface PreviewBulkResponse {
   log_index?: number;
   damaged_job_ids?: string[];
   error_messages?: BulkErrorMessage[];
-  holds?: BulkHold[];
+  holds?: HeldJobs[];
 }
 
 export interface BulkTask {
@@ -1759,7 +1759,7 @@ export interface BulkErrorMessage {
   count: number;
 }
 
-export interface BulkHold {
+export interface HeldJobs {
   hold?: Hold;
   count: number;
 }

@@ -28,7 +28,7 @@ import * as convert from "../gen/conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "../core/option-names.js";
-import type { WaitCode, RemedyAction, WaitKind, ConditionKind, ConditionSeverity, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, Condition, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, AuditChange, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkErrorMessage, BulkHold, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, BreakerStatus, LimitKeys, ThroughputMinute, Stats, StatsPoint, RunTimes, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
+import type { WaitCode, RemedyAction, WaitKind, ConditionKind, ConditionSeverity, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, Condition, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, AuditChange, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkErrorMessage, HeldJobs, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, BreakerStatus, LimitKeys, ThroughputMinute, Stats, StatsPoint, RunTimes, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
 
 export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
   return {
@@ -1027,7 +1027,7 @@ export function decodeBulkPreview(message: bulkPb.PreviewBulkResponse): BulkPrev
     sample: message.sample.map((item) => item),
     damagedJobIds: message.damagedJobIds.map((item) => item),
     errorMessages: message.errorMessages.map((item) => decodeBulkErrorMessage(item)),
-    holds: message.holds.map((item) => decodeBulkHold(item)),
+    holds: message.holds.map((item) => decodeHeldJobs(item)),
   };
 }
 
@@ -1047,7 +1047,7 @@ export function decodeBulkErrorMessage(message: bulkPb.BulkErrorMessage): BulkEr
   };
 }
 
-export function decodeBulkHold(message: bulkPb.BulkHold): BulkHold {
+export function decodeHeldJobs(message: bulkPb.HeldJobs): HeldJobs {
   return {
     hold: message.hold === undefined ? undefined : decodeHoldInfo(message.hold),
     count: Number(message.count),

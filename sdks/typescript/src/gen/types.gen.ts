@@ -2115,7 +2115,7 @@ export interface BulkPreview {
    * For an approval or a rejection, the holds that it would decide. It lists up to 20 different holds of
    * operators, and then up to 5 others.
    */
-  holds: BulkHold[];
+  holds: HeldJobs[];
 }
 
 /** The matching jobs that share a queue, a state and the reason why they wait. */
@@ -2146,7 +2146,7 @@ export interface BulkErrorMessage {
 }
 
 /** The eligible jobs whose holds have the same kind, actor and reason. */
-export interface BulkHold {
+export interface HeldJobs {
   /** The hold of one of these jobs. */
   hold: HoldInfo | undefined;
   /** The number of jobs. */

@@ -3153,7 +3153,7 @@ class BulkPreview:
     sample: list[str]
     damaged_job_ids: list[str]
     error_messages: list[BulkErrorMessage]
-    holds: list[BulkHold]
+    holds: list[HeldJobs]
 
 
 def decode_bulk_preview(message: bulk_pb2.PreviewBulkResponse) -> BulkPreview:
@@ -3166,7 +3166,7 @@ def decode_bulk_preview(message: bulk_pb2.PreviewBulkResponse) -> BulkPreview:
         sample=[item for item in message.sample],
         damaged_job_ids=[item for item in message.damaged_job_ids],
         error_messages=[decode_bulk_error_message(item) for item in message.error_messages],
-        holds=[decode_bulk_hold(item) for item in message.holds],
+        holds=[decode_held_jobs(item) for item in message.holds],
     )
 
 
@@ -3220,7 +3220,7 @@ def decode_bulk_error_message(message: bulk_pb2.BulkErrorMessage) -> BulkErrorMe
 
 
 @dataclass(frozen=True, slots=True)
-class BulkHold:
+class HeldJobs:
     """The eligible jobs whose holds have the same kind, actor and reason.
 
     Attributes:
@@ -3232,8 +3232,8 @@ class BulkHold:
     count: int
 
 
-def decode_bulk_hold(message: bulk_pb2.BulkHold) -> BulkHold:
-    return BulkHold(
+def decode_held_jobs(message: bulk_pb2.HeldJobs) -> HeldJobs:
+    return HeldJobs(
         hold=decode_hold_info(message.hold) if message.HasField("hold") else None,
         count=message.count,
     )
