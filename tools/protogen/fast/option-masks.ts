@@ -2,6 +2,8 @@
 // only the fields of `EnqueueRequest` that are marked for it, so a payload or a new field never leaves by accident.
 
 import { type DescField, type DescMessage, getOption, ScalarType } from "@bufbuild/protobuf";
+import type { GenExtension } from "@bufbuild/protobuf/codegenv2";
+import type { FieldOptions } from "@bufbuild/protobuf/wkt";
 import type { GeneratedFile, Printable, Schema } from "@bufbuild/protoplugin";
 import { capital, is64, isOptional, isText, tagOf } from "./names.mjs";
 
@@ -16,7 +18,7 @@ export function printOptionMasks(schema: Schema): void {
   const messages = schema.allFiles.flatMap((file) => file.messages);
   const named = (name: string) => messages.find(({ typeName }) => typeName === `corvo.v1.${name}`)!;
   const extension = schema.allFiles.flatMap((file) => file.extensions).find(({ name }) => name === "field")!;
-  const rulesOf = (field: DescField) => getOption(field, extension as never) as Rules;
+  const rulesOf = (field: DescField) => getOption(field, extension as GenExtension<FieldOptions, Rules>);
   const [request, fetched, single] = ["EnqueueRequest", "FetchBatchJob", "FetchResponse"].map(named);
   const markedFor = (mark: keyof Rules) => request.fields.filter((field) => rulesOf(field)[mark]);
   const ownFieldOf = (option: DescField) =>

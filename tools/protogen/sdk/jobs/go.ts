@@ -17,7 +17,7 @@ interface StructField {
 /** Prints a comment. The functions that set `siblings` replace the names of their fields. */
 type Doc = (subject: { doc: string }, prefix: string, siblings?: Option[]) => Code;
 
-export function goJobFiles(model: { jobs: JobModel }): Files {
+export function goJobFiles(model: { jobs: JobModel; groups: unknown[] }): Files {
   const { jobs } = model;
   const linkTo = (option: Option) => `[With${valueName(option)}]`;
   const document = documenter(model, { valueName: linkTo, callName: () => "", durationUnit: "" });
@@ -96,7 +96,10 @@ function optionFunction(option: Option, { request, options }: JobModel, doc: Doc
   const name = `With${valueName(option)}`;
   const isFlag = option.field.scalar === ScalarType.BOOL && !isPointer(option);
   const type = (option.shape === "list" ? "..." : "") + (option.codec.go[3] ?? option.codec.go[0]);
-  const comment = startingWith(name, docOf(option, "go").doc).replace(/^(\w+) (is|holds|says) /, "$1 sets ");
+  const text = docOf(option, "go").doc;
+  // A verb that was put before a noun suits a field, and not a function. The comment's own verb stays.
+  const added = new RegExp(`^${name} (?!${text.split(" ")[0].toLowerCase()} )(is|holds|says) `);
+  const comment = startingWith(name, text).replace(added, `${name} sets `);
   return [
     doc(
       { ...option, doc: comment.startsWith(name) ? comment : `${name} sets this option. ${comment}` },
