@@ -71,6 +71,7 @@ test("a file applies once, and its export gives an empty server the same setting
   const [first, second] = [await start(), await start()];
   const preview = await first.apply(everything, "--dry-run");
   expect([preview.code, preview.err.match(/No queue "mail"/g)?.length]).toEqual([10, 1]);
+  expect(preview.err).toContain('No queue "crm.bulk" or "crm.sync" existed');
   expect((await first.exported()).limits).toEqual([]);
   const applied = await first.apply(everything);
   expect(applied).toMatchObject({ code: 0, out: expect.stringContaining("Made 11 changes") });

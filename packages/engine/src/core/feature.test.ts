@@ -3,7 +3,7 @@ import { jobFlag, parkingCounter, Registry } from "./feature.js";
 import { JobTable } from "./tables/job-table.js";
 
 test("the registry rejects a flag, a parking counter and a feature that do not fit", () => {
-  for (const flag of [jobFlag(-2), jobFlag(31), jobFlag(32), jobFlag(40), 3])
+  for (const flag of [jobFlag(-2), jobFlag(23), jobFlag(31), jobFlag(32), jobFlag(40), 3])
     expect(() => new Registry([{ jobFlags: [flag] }])).toThrow("job flag");
   for (const counter of [parkingCounter(30, 2), parkingCounter(32, 1), parkingCounter(0, 33)])
     expect(() => new Registry([{ parkingCounters: [counter] }])).toThrow("parking bits");

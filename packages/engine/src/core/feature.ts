@@ -22,6 +22,7 @@ import type { State } from "./state.js";
 import type { AnyRow, AnyTable, PagedTableSlot, Table } from "./table.js";
 import { decode, encode, fieldEnd, varintAt } from "./tables/bytes.js";
 import { ensure } from "./tables/invariant.js";
+import { resumesAttempt } from "./tables/queues.js";
 import type { Tenant } from "./tenant.js";
 
 export interface Feature {
@@ -201,7 +202,7 @@ export class Registry {
 
   constructor(features: readonly Feature[]) {
     ensure(features.length <= 32, "the masks of hooks have room for only 32 features");
-    const taken = new Set<string>();
+    const taken = new Set([`job flag ${Math.log2(resumesAttempt)}`]); // The queues use this flag themselves.
     const claim = (what: string): void => {
       ensure(!taken.has(what), `two features use ${what}`);
       taken.add(what);

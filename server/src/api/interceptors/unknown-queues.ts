@@ -9,16 +9,20 @@ import { readsOf } from "../../rpc/context.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import { callIn } from "../../util/call-context.js";
 
+/** Proxies limit the size of headers. */
+const namesMax = 10;
+
 export const unknownQueues =
   (deps: RpcDeps): Interceptor =>
   (next) =>
   async (request) => {
     const call = callIn(request.contextValues);
     const names = request.stream ? [] : queuesNamed(request.method, request.message as QueueFields);
-    const unknown = names.find((name) => !readsOf(deps, call).hasQueue(name));
+    const unknown = names.filter((name) => !readsOf(deps, call).hasQueue(name));
     const response = await next(request);
-    if (unknown !== undefined) {
-      const shown = quoted(unknown).replace(/[^ -~]/g, "?"); // A header can contain only ASCII.
+    if (unknown.length > 0) {
+      const listed = [...new Set(unknown)].slice(0, namesMax).map((name) => quoted(name));
+      const shown = listed.join(" or ").replace(/[^ -~]/g, "?"); // A header can contain only ASCII.
       call.addHeader("corvo-warning", `No queue ${shown} existed in this namespace. Unless it is new, check the name.`);
     }
     return response;
