@@ -14,7 +14,7 @@ import { listFiles, staged } from "./stage.mjs";
 const dashboardLibraries = ["@connectrpc/connect-query", "@tanstack/react-query", "lucide-react", "react", "react-dom"];
 
 /** The libraries that the bundles leave out, because they are native addons or are loaded on demand. */
-const unbundled = /^(classic-level|better-sqlite3|@opentelemetry\/.*|@aws-sdk\/.*|@smithy\/.*|pg)$/;
+const unbundled = /^(classic-level|better-sqlite3|@opentelemetry\/.*|@aws-sdk\/.*|@smithy\/.*|pg|yaml)$/;
 
 /** The files of the commands that load no other package. */
 const startFiles = /^(start\.cjs$|package\.json$|packages\/cli\/)/;
