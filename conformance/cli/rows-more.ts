@@ -370,6 +370,18 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
+    command: "apply <file>; export-config",
+    cases: [
+      {
+        line: "apply - --dry-run",
+        around: { stdin: "budgets: [{scope: tag, target: 'applied:never', daily_usd: 1}]" },
+        code: 10,
+        out: /^\+ budget tag applied:never$/m,
+      },
+      { line: "export-config", given: aLimit, out: /^limits:\n {2}- name: /m },
+    ],
+  },
+  {
     command: "debug runtime, profile",
     cases: [
       { line: "debug runtime -o json", json: { heap_inuse_bytes: anything } },

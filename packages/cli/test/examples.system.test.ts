@@ -22,10 +22,19 @@ beforeAll(async () => {
   server = await serve({ "admin-password": adminKey, "strict-requests": "true", "webhook-allow-private": "true" });
   await createQueue();
   // A command warns if its queue does not exist.
-  for (const queue of ["emails.send", "emails.slow", "orders.fulfil", "translate", "agents.research"])
+  for (const queue of [
+    "emails.send",
+    "emails.slow",
+    "orders.fulfil",
+    "translate",
+    "agents.research",
+    "crm.sync",
+    "summarize",
+  ])
     await create(`enqueue ${queue}`);
   await create("enqueue orders --unique-key 1042");
   for (const name of ["tenant", "tokens"]) await create(`limit set ${name} --queues summarize --concurrency 5`);
+  for (const name of ["mail", "crm"]) await create(`limit set ${name} --queues crm.sync --breaker`);
 });
 
 const corvo = (words: readonly string[], stdin = ""): Promise<Outcome> =>
