@@ -40,7 +40,7 @@ function forwardingScript(url: string): string {
   return `[ -z "$REAL_PROCESS" ] || exec ${realCorvo} "$@"
 request() { printf '%s\\0' "$(env)" "$@"; }
 case "$*" in
-  backup* | restore* | verify* | "debug profile"* | doctor* | dev* | run* | outbox*) exec ${realCorvo} "$@" ;;
+  apply* | backup* | restore* | verify* | "debug profile"* | doctor* | dev* | run* | outbox*) exec ${realCorvo} "$@" ;;
   "server --help") ;;
   server*) exec curl -sSN --data-binary @- ${url}/server < <(request "$@") >&2 ;;
 esac

@@ -61,7 +61,7 @@ test.each([
 
 test.each([
   ["TypeScript", ["defineJob", "WorkerOptions", "startServer", "CorvoModule"]],
-  ["Python", ["def wait_for", "class Limits", "How many times the job is tried", "class Backend"]],
+  ["Python", ["def wait_for", "class Limits", "The maximum number of attempts", "class Backend"]],
   ["Go", ["func (c *Client) Enqueue", "func WithMaxAttempts", "func Recorder"]],
 ] as const)("the %s SDK's page leads to the reference of each module", async (language, expected) => {
   let text = "";

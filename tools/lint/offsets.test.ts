@@ -5,7 +5,7 @@ test("offsets and shared readers are found", () => {
   const lines = [
     "  if (r.uniqueKeyEnd > 0) return;",
     "  const { queueStart } = request;",
-    "  const isNew = change.payloadEnd !== 0;",
+    "  const isNew = change.checkpointJsonEnd !== 0;",
     "  const bytes = r.buf.subarray(r.start, r.end);",
     "  const { buf, start, end } = readStep(step);",
     "const request = new EnqueueRequestReader();",
