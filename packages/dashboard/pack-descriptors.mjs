@@ -3,7 +3,7 @@ import { fromBinary, isFieldSet } from "@bufbuild/protobuf";
 import { FieldDescriptorProtoSchema, FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
 
 /** Files that only declare options. The pages read none. */
-const optionFiles = ["file_corvo_options_v1_options", "file_google_api_annotations"];
+const optionFiles = ["file_corvo_options_v1_options", "file_corvo_options_v1_short", "file_google_api_annotations"];
 
 /** Generated code in which `unpackFile` from the module `runtime` makes the descriptor. Undefined: the code has none. */
 export function withPackedFile(code, runtime) {

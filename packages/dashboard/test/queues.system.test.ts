@@ -30,7 +30,7 @@ it("does not take back a colleague's newer pause", async () => {
   await page.getByRole("button", { name: "Undo" }).hover();
   await server.rpc.queue.pauseQueue({ name: "emails.send", note: "INC-4412" });
   await page.getByRole("button", { name: "Undo" }).click();
-  await page.getByText("someone has paused it again").waitFor();
+  await page.getByRole("status").getByText("someone has paused it again").waitFor();
   expect((await queue("emails.send"))?.paused).toBe(true);
 
   await page.getByRole("button", { name: "Actions for emails.send" }).click();
