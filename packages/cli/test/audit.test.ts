@@ -22,5 +22,7 @@ test("shows old and new values, a revoked key by its name, and all roles of a ke
   await corvo("key assign support deleter");
   expect(await corvo("key list")).toMatch(/support +readonly, deleter +acme/);
   await corvo("key revoke support -y");
-  expect(await corvo("audit --limit 1")).toMatch(/admin +acme .* support \([0-9a-f]{8}\) .*roles: readonly, deleter -> none/);
+  expect(await corvo("audit --limit 1")).toMatch(
+    /admin +acme .* support \([0-9a-f]{8}\) .*roles: readonly, deleter -> none/,
+  );
 });
