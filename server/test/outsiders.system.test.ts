@@ -46,7 +46,7 @@ async function populate(rest: Rest, name: string, text: string): Promise<Known> 
     return { job_id, fence };
   };
 
-  await send(`limits/${name}`, { queues: [name], concurrency: 9 }, "PUT");
+  await send(`limits/${name}`, { queues: [name], concurrency: 9, breaker: true }, "PUT");
   await send(`limits/${name}.unused`, { queues: [name] }, "PUT");
   const active = await start({ unique_key: name, flow: { group: text, limits: [{ name, key: text }] } });
   await send("heartbeat", { jobs: { [active.job_id]: { progress: data, checkpoint: data } } });
