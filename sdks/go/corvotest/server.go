@@ -118,7 +118,11 @@ func (s *Server) Apply(file string) {
 	s.t.Helper()
 	command := exec.Command(program(), "apply", file, "--server", s.URL, "--yes")
 	// The developer's own key and namespace are not meant for this server.
-	command.Env = append(os.Environ(), "CORVO_API_KEY=", "CORVO_CONTEXT=", "CORVO_NAMESPACE=")
+	for _, variable := range os.Environ() {
+		if !strings.HasPrefix(variable, "CORVO_") || strings.HasPrefix(variable, "CORVO_CACHE_DIR=") {
+			command.Env = append(command.Env, variable)
+		}
+	}
 	if output, err := command.CombinedOutput(); err != nil {
 		s.t.Fatalf("corvotest: %v: %s", err, output)
 	}

@@ -117,8 +117,9 @@ class DevServer:
         """
         command = [_program(), "apply", os.fspath(file), "--server", self.url, "--yes"]
         # The developer's own key and namespace are not meant for this server.
-        own = {"CORVO_API_KEY": "", "CORVO_CONTEXT": "", "CORVO_NAMESPACE": self.namespace or ""}
-        done = subprocess.run(command, env=os.environ | own, capture_output=True, text=True, check=False)
+        env = {k: v for k, v in os.environ.items() if not k.startswith("CORVO_") or k == "CORVO_CACHE_DIR"}
+        env["CORVO_NAMESPACE"] = self.namespace or "default"
+        done = subprocess.run(command, env=env, capture_output=True, text=True, check=False)
         if done.returncode != 0:
             raise RuntimeError(done.stderr)
 
