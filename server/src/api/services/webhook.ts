@@ -133,7 +133,7 @@ function differingSpelling({ secret }: SetWebhookRequest): string {
 }
 
 /** Builds the API message for a webhook. The message never includes the webhook's signing secret. */
-export function webhookMessage({ shard, shards, guard }: ServiceDeps, hook: WebhookRecord): Webhook {
+export function webhookMessage({ shard, shards }: ServiceDeps, hook: WebhookRecord): Webhook {
   const { secret, lastStatus, lastMs, ...shown } = withCopies(shards, hook);
   const message = toMessage(WebhookSchema, {
     ...shown,
@@ -143,10 +143,8 @@ export function webhookMessage({ shard, shards, guard }: ServiceDeps, hook: Webh
     lastStatusCode: lastStatus,
     lastDeliveryMs: lastMs,
   });
-  // The revision rises whenever someone enables or disables the webhook. The server's key goes into the digest, so that
-  // nobody can test guesses of the secret against the version.
-  const unlisted = guard.signing.derive(JSON.stringify(["webhook version", hook.id, hook.revision, secret]));
-  message.version = versionOf(message, unlisted.toString("hex"));
+  // The revision rises whenever someone enables or disables the webhook, or changes its secret.
+  message.version = versionOf(message, `${hook.id} ${hook.revision}`);
   return message;
 }
 

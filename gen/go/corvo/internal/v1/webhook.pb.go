@@ -41,8 +41,8 @@ type WebhookText struct {
 	CreatedMs uint64 `protobuf:"varint,6,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
 	// Error of the last attempt. Empty: it succeeded.
 	LastError string `protobuf:"bytes,7,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
-	// Rises when a request enables or disables the webhook, or changes its URL. What was known about its receiver is
-	// forgotten then.
+	// Rises when a request enables or disables the webhook, or changes its URL or secret. What was known about its
+	// receiver is forgotten then.
 	Revision uint32 `protobuf:"varint,8,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Each shard keeps its own.
 	Health        *WebhookHealth `protobuf:"bytes,9,opt,name=health,proto3" json:"health,omitempty"`

@@ -290,13 +290,15 @@ function setWebhook(s: State, given: SetWebhookRequest) {
   }
   const events = [...new Set(given.events.map((type) => lowerAscii(trimAscii(type))))].filter((type) => type !== "");
   const queues = given.queues.map((queue) => fullQueueName(s, s.tenant.namespace, queue));
-  const isFreshStart = s.level >= 2 && old !== undefined && (given.enabled !== undefined || url !== old.url);
+  const secret = given.removeSecret ? "" : (given.secret ?? old?.secret);
+  const isFreshStart =
+    s.level >= 2 && old !== undefined && (given.enabled !== undefined || url !== old.url || secret !== old.secret);
   const revision = (old?.revision ?? 0) + Number(isFreshStart);
   const value = encode(WebhookTextSchema, {
     url,
     events: events.length === 0 ? (old?.events ?? ["*"]) : events,
     queues: queues.length === 0 && !given.allQueues ? old?.queues : queues,
-    secret: given.removeSecret ? "" : (given.secret ?? old?.secret),
+    secret,
     retryLimit:
       given.retryLimit <= 0
         ? (old?.retryLimit ?? defaultRetryLimit)

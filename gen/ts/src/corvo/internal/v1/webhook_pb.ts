@@ -71,8 +71,8 @@ export type WebhookText = Message<"corvo.internal.v1.WebhookText"> & {
   lastError: string;
 
   /**
-   * Rises when a request enables or disables the webhook, or changes its URL. What was known about its receiver is
-   * forgotten then.
+   * Rises when a request enables or disables the webhook, or changes its URL or secret. What was known about its
+   * receiver is forgotten then.
    *
    * @generated from field: uint32 revision = 8;
    */
