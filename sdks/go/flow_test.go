@@ -64,6 +64,26 @@ func TestACallAddsToTheFlowOfThePayloadType(t *testing.T) {
 	}
 }
 
+// scan is a payload type that computes its tags.
+type scan struct{ Org string }
+
+func (scan) Queue() string { return "scan" }
+
+func (s scan) Defaults() []corvo.EnqueueOption {
+	return []corvo.EnqueueOption{corvo.WithTags(map[string]any{"customer": s.Org, "source": "api"})}
+}
+
+func TestACallAddsToTheTagsOfThePayloadType(t *testing.T) {
+	client := corvotest.Recorder(t)
+	_, err := client.EnqueueMany(t.Context(),
+		corvo.Add(scan{"acme"}, corvo.WithTags(map[string]any{"source": "mail"})),
+		corvo.Add(scan{"initech"}, corvo.WithTags(nil)))
+	Must(t, err)
+	added := corvotest.Added(t, client)
+	ExpectEqual(t, string(added[0].Tags), `{"customer":"acme","source":"mail"}`)
+	ExpectEqual(t, string(added[1].Tags), `{"customer":"initech","source":"api"}`)
+}
+
 func TestInvalidFlowOptionsNameTheirField(t *testing.T) {
 	limit := func(name string) corvo.EnqueueOption { return corvo.WithLimit(name, "", 1) }
 	for _, c := range []struct {

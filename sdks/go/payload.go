@@ -16,8 +16,8 @@ import (
 //	func (Mail) Queue() string { return "mail" }
 //
 // To set default options for all jobs of a type, give it the method Defaults() []corvo.EnqueueOption. Options in a call
-// override the defaults. The defaults also apply when the job is the callback of a batch. The method
-// is called on each payload, so it can compute the job's group, limits and sequence from the payload's fields:
+// override the defaults, but add to their tags. The defaults also apply when the job is the callback of a batch. The method
+// is called on each payload, so it can compute the job's tags, group, limits and sequence from the payload's fields:
 //
 //	func (d Doc) Defaults() []corvo.EnqueueOption {
 //		return []corvo.EnqueueOption{corvo.WithGroup(d.Org), corvo.WithLimit("tokens", "", d.Tokens)}
@@ -78,15 +78,18 @@ func (j NewJob) request() (*corvov1.EnqueueRequest, error) {
 			return nil, err
 		}
 	}
-	var options []EnqueueOption
 	if kind, ok := j.payload.(defaulter); ok {
-		options = kind.Defaults()
+		if err := WithOptions(kind.Defaults()...).applyToJob(request); err != nil {
+			return nil, err
+		}
 	}
-	for _, option := range append(options[:len(options):len(options)], j.options...) {
+	defaultTags := request.TagsJson
+	for _, option := range j.options {
 		if err := option.applyToJob(request); err != nil {
 			return nil, err
 		}
 	}
+	request.TagsJson = jobs.MergedTags(defaultTags, request.TagsJson)
 	jobs.Finish(request)
 	return request, nil
 }

@@ -15,6 +15,7 @@ from watching import until
 
 import corvo
 from corvo import Collect, Flow, Sequence, Use
+from corvo._jobs.job import later_options
 from corvo.testing import recorder, work
 from corvo.v1 import worker_pb2 as pb
 
@@ -178,3 +179,18 @@ async def test_work_shows_charges_and_pauses() -> None:
         assert str(failed.error).startswith(caller)
         assert str(failed.error).endswith("which the job does not use; its limits are: tenant, tokens")
     assert (await work(handle, Doc("other"), flow=Flow(limits={"other": Use()}))).outcome == "rate_limited"
+
+
+async def test_a_definition_computes_its_tags_and_a_call_adds_to_them(client: corvo.Client, queue: str) -> None:
+    shared = corvo.define_job(queue, Doc, tags=lambda doc: {"customer": doc.org, "source": "api"})
+
+    @corvo.job(shared)
+    async def scan(doc: Doc, job: corvo.Job[Doc]) -> object:
+        return job.tags
+
+    enqueued = await client.enqueue(shared, Doc("acme"), tags={"source": "mail"})
+    assert (await client.job(enqueued.id)).tags == {"customer": "acme", "source": "mail"}
+    assert (await work(scan, Doc("acme"), tags={"n": 1})).result == {"customer": "acme", "source": "api", "n": 1}
+    assert json.loads(later_options(shared, Doc("acme")).tags_json) == {"customer": "acme", "source": "api"}
+    with pytest.raises(TypeError, match="tags must be a dictionary"):
+        await client.enqueue(corvo.define_job(queue, Doc, tags=lambda doc: doc.org), Doc("acme"))

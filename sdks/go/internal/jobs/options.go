@@ -5,6 +5,8 @@ package jobs
 // This file completes the options of a job before they are sent.
 
 import (
+	"cmp"
+	"encoding/json"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -33,6 +35,17 @@ func Finish(job *corvov1.EnqueueRequest) {
 	if flow := job.Flow; flow != nil && flow.Group == "" && len(flow.Limits) == 0 && flow.Sequence == nil {
 		job.Flow = nil
 	}
+}
+
+// MergedTags adds the tags of a call to those of a definition. Each is a JSON object, or empty.
+func MergedTags(defaults, given string) string {
+	if defaults == "" || given == "" || given == "null" || defaults == given {
+		return cmp.Or(defaults, given)
+	}
+	var tags map[string]json.RawMessage
+	_, _ = json.Unmarshal([]byte(defaults), &tags), json.Unmarshal([]byte(given), &tags) // WithTags has encoded both
+	merged, _ := json.Marshal(tags)
+	return string(merged)
 }
 
 // allowLongBackoff turns off the server's default maximum if it would shorten even the first delay.

@@ -27,7 +27,7 @@ from ._core.payload import MISSING, optional_json, parsed
 from ._core.threads import run
 from ._gen.flow_types import Flow, decode_flow
 from ._gen.types_gen import Artifact, JobBatch, Undoing
-from ._jobs.job import DEFAULT_BACKOFF, JobDefinition, OnError, enqueue_request, flow_of
+from ._jobs.job import DEFAULT_BACKOFF, JobDefinition, OnError, enqueue_request, flow_of, tags_of
 from ._jobs.job_options_gen import fetched_from
 from ._jobs.lease import LeaseState
 from ._jobs.outcome import Continue, Done, Failed, Final, Hold, Outcome, RateLimited, Retry, Snooze, Usage
@@ -309,7 +309,7 @@ async def work[In](
         attempt_number: The value of `job.attempt`. Raise it to simulate a retry.
         max_attempts: Overrides the definition's option.
         queue: The value of `job.queue`, which a handler with a `Pattern` needs.
-        tags: The value of `job.tags`.
+        tags: Tags to add to those of the definition.
         idempotency_key, unique_key, batch, due_at, undoing: The values of the job's attributes with these names.
         flow: Limits, a group or a sequence to merge into the definition's flow, as `enqueue` does.
         on_error, middleware, around_job: The hooks that you would give to the worker.
@@ -323,9 +323,10 @@ async def work[In](
     if not (job.pattern.matches(queue or "") and queue if job.pattern else queue in (None, job.queue)):
         raise ValueError(f"pass a queue that the handler for {job.queue!r} serves, not queue={queue!r}")
     wire = _Recording()
-    own = {"max_attempts": max_attempts, "tags": tags, "idempotency_key": idempotency_key, "unique_key": unique_key}
+    own = {"max_attempts": max_attempts, "idempotency_key": idempotency_key, "unique_key": unique_key}
     options: Any = {**job.options, **{name: value for name, value in own.items() if value is not None}}
-    options["flow"] = flow_of(job, given[0] if job.collect else given, flow)
+    enqueued = given[0] if job.collect else given
+    options |= {"flow": flow_of(job, enqueued, flow), "tags": tags_of(job, enqueued, tags)}
     if checkpoint is not MISSING:
         options["checkpoint"] = checkpoint
     request = enqueue_request(queue or job.queue, MISSING, options)

@@ -20,6 +20,8 @@ export interface JobDefinition<Payload, Result = void, Received = Payload> {
   readonly schedules?: readonly JobSchedule<unknown>[];
   /** @internal Returns the flow for a payload, from the options `flow` and `collect`. */
   readonly flowOf?: (payload: never) => FlowOptions | undefined;
+  /** @internal The option `tags`, if it is a function. */
+  readonly tagsOf?: (payload: never) => EnqueueOptions["tags"];
   /** Carries the types for the compiler. It does not exist at run time. */
   readonly types?: { payload: Payload; result: Result };
 }
@@ -31,13 +33,20 @@ export interface CollectingJobDefinition<Item, Result = void, ReceivedItem = Ite
 }
 
 /** The options of `defineJob`, which are the defaults for every job of this kind. */
-export interface DefinitionOptions<Payload> extends Omit<EnqueueOptions, "flow"> {
+export interface DefinitionOptions<Payload> extends Omit<EnqueueOptions, "flow" | "tags"> {
   /**
    * The job's limits, group and sequence, or a function that computes them from the payload that you pass to `enqueue`.
    *
    * @example flow: (doc) => ({ group: doc.org, limits: { tenant: { key: doc.org } } })
    */
   flow?: FlowOptions | ((payload: NoInfer<Payload>) => FlowOptions | undefined);
+  /**
+   * Labels for the job, or a function that computes them from the payload that you pass to `enqueue`. The tags of a call
+   * are added to these.
+   *
+   * @example tags: (doc) => ({ customer: doc.org })
+   */
+  tags?: EnqueueOptions["tags"] | ((payload: NoInfer<Payload>) => EnqueueOptions["tags"]);
   /**
    * Runs this job on a recurring schedule. A worker that handles the job registers the schedule, and needs the option
    * `scheduleSet` for that.
@@ -128,7 +137,7 @@ export function defineJob(
   given: DefinitionOptions<unknown> & { schema?: StandardSchema; collect?: CollectOptions<unknown> } = {},
 ): JobDefinition<unknown, unknown> {
   checkOptions(`job "${queue}"`, given, { ...enqueueOptionNames, schema: true, schedule: true, collect: true });
-  const { schema, schedule, flow, collect, ...options } = given;
+  const { schema, schedule, flow, tags, collect, ...options } = given;
   const schedules = schedule && [schedule].flat();
   for (const one of schedules ?? []) checkOptions(`the schedule of job "${queue}"`, one, jobScheduleNames);
   if (flow && typeof flow !== "function") encodeFlow(flow);
@@ -136,6 +145,7 @@ export function defineJob(
   return {
     queue: checkedQueue(queue),
     options,
+    ...(typeof tags === "function" ? { tagsOf: tags } : tags && { options: { ...options, tags } }),
     schema: schema && collect ? listSchema(schema) : schema,
     ...(schedules && { schedules }),
     ...(collect ? { collects: true, flowOf: collecting(collect, flowOf) } : flowOf && { flowOf }),

@@ -2,8 +2,8 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "../client/node.js";
 import { newRequestId } from "../core/calls.js";
 import { jsonText } from "../core/json.js";
-import { defineJob } from "./job.js";
-import { enqueueRequest } from "./requests.js";
+import { defineJob, followUp } from "./job.js";
+import { callbackOf, enqueueRequest } from "./requests.js";
 
 afterEach(() => void vi.unstubAllGlobals());
 
@@ -64,4 +64,19 @@ test("request ids are random, also where randomUUID is missing", () => {
   vi.stubGlobal("crypto", { getRandomValues: crypto.getRandomValues.bind(crypto) });
   expect(newRequestId()).toMatch(/^corvo-sdk-[0-9a-f]{32}$/);
   expect(newRequestId()).not.toBe(newRequestId());
+});
+
+test("a definition computes its tags from the payload, and a call adds to them", async () => {
+  const scan = defineJob<{ org: string }>("scan", { tags: (doc) => ({ customer: doc.org, source: "api" }) });
+  const tagsOf = (tags?: Record<string, unknown>) =>
+    JSON.parse(enqueueRequest(scan, { org: "acme" }, { tags }).tagsJson);
+  expect(tagsOf()).toEqual({ customer: "acme", source: "api" });
+  expect(tagsOf({ source: "mail", customer: undefined })).toEqual({ customer: "acme", source: "mail" });
+  const callback = await callbackOf(followUp(scan, { org: "acme" }));
+  expect(callback.callbackOptions?.tagsJson).toBe('{"customer":"acme","source":"api"}');
+
+  const fixed = defineJob("fixed", { tags: { team: "x" } });
+  expect(enqueueRequest(fixed, {}, { tags: { n: 1 } }).tagsJson).toBe('{"team":"x","n":1}');
+  const late = defineJob("late", { tags: (async () => ({ customer: "acme" })) as never });
+  expect(() => enqueueRequest(late, {}, {})).toThrow("no async function");
 });

@@ -95,7 +95,15 @@ function withDefaults<Options extends EnqueueOptions>(job: AnyJob, payload: unkn
   if ((given.scheduledAt ?? given.delayMs) !== undefined) options.scheduledAt = options.delayMs = undefined;
   for (const name in given) if (given[name] !== undefined) options[name] = given[name];
   if (job.flowOf) options.flow = mergedFlow(job.flowOf(payload as never), given.flow);
+  const tags = job.tagsOf ? job.tagsOf(payload as never) : job.options.tags;
+  if (tags) options.tags = { ...checkedTags(tags), ...defined(checkedTags(given.tags ?? {})) };
   return options;
+}
+
+/** Spreading a promise or a map would lose its tags, on which erasure and budgets depend. */
+function checkedTags(tags: Record<string, unknown>): Record<string, unknown> {
+  if (Object.prototype.toString.call(tags) === "[object Object]") return tags;
+  throw new TypeError('Invalid tags: use an object such as { customer: "acme" }, and no async function.');
 }
 
 /** Converts the callback of a batch. */

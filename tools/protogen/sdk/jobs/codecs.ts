@@ -40,6 +40,7 @@ export function optionCodec(value: Value): Codec {
   if (value.conversion === "LONGEST_BACKOFF") return longestBackoff;
   if (isDurationText(value)) return durationText(value.format === "DURATION" ? longestMs : 3_600_000);
   if (codec.isDuration) return duration(value);
+  if (field.name === "tags_json") return tags(json(codec));
   if (codec.isJson) return json(codec);
   if (value.conversion !== "UNSPECIFIED" || codec.go[0] === "time.Time" || codec.go[0] === "time.Duration")
     throw new Error(`Job options have no codec for ${field}. Add it to tools/protogen/sdk/jobs/codecs.ts.`);
@@ -47,6 +48,16 @@ export function optionCodec(value: Value): Codec {
   if (field.scalar === ScalarType.BOOL)
     return { ...codec, ts: ["boolean", "$", 'convert.checkedType(NAME, $, "boolean")'] };
   return field.scalar === ScalarType.BYTES ? codec : number(value);
+}
+
+/** TypeScript has a separate type for the options of a definition, and Go has the method `Defaults`. */
+function tags(codec: Codec): Codec {
+  const [type, decode, encode, input] = codec.py;
+  return {
+    ...codec,
+    py: [type, decode, encode, `${input} | Callable[[In], ${input} | None]`],
+    notes: { py: "You can also pass a function that returns the tags for a payload." },
+  };
 }
 
 function message(codec: Codec): Codec {

@@ -9,6 +9,7 @@ import types
 import typing
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, Union, Unpack, overload
 
 from corvo.v1 import worker_pb2 as pb
@@ -89,9 +90,11 @@ class JobDefinition[In, Out]:
         fixed.options = self.options.copy()
         if callable(fixed.options.get("flow")):
             del fixed.options["flow"]
+        if callable(fixed.options.get("tags")):
+            del fixed.options["tags"]
         if self.collect and callable(self.collect.key):
             fixed.collect = replace(self.collect, key="any")
-        enqueue_request(self.queue, MISSING, {**self.options, "flow": flow_of(fixed, None, None)})
+        enqueue_request(self.queue, MISSING, {**fixed.options, "flow": flow_of(fixed, None, None)})
 
     def __call__(self, payload: In | list[In] = MISSING, job: Any = MISSING, /) -> Any:
         if self.handler is None:
@@ -189,16 +192,29 @@ def payload_text(job: JobDefinition[Any, Any] | str, payload: Any) -> str:
 _ANY_PAYLOAD: Codec[Any] = Codec(Any, "payload")
 
 
+def _computed(job: JobDefinition[Any, Any] | str, payload: Any, name: str, option: Any) -> Any:
+    """Returns the value of an option that may be a function of the payload."""
+    if callable(option) and payload is MISSING:
+        raise ValueError(f"job {queue_of(job)!r} computes its {name} from its payload, so give it a payload here")
+    return option(payload) if callable(option) else option
+
+
+def tags_of(job: JobDefinition[Any, Any] | str, payload: Any, given: object) -> Any:
+    """Returns the tags of a job's definition together with those of the call, or None if neither has any."""
+    tags: dict[str, Any] = {}
+    for option in (None if isinstance(job, str) else job.options.get("tags"), given):
+        part = _computed(job, payload, "tags", option)
+        if not isinstance(part, Mapping | None):
+            raise TypeError(f'tags must be a dictionary such as {{"customer": "acme"}}, not {type(part).__name__}')
+        tags.update(part or {})
+    return tags or None
+
+
 def flow_of(
     job: JobDefinition[Any, Any] | str, payload: Any, given: Flow | Callable[[Any], Flow | None] | None
 ) -> Flow:
     """Returns the flow of a job's definition, with the flow of the call merged into it."""
-
-    def computed(source: Any) -> Any:
-        if callable(source) and payload is MISSING:
-            raise ValueError(f"job {queue_of(job)!r} computes its flow from its payload, so give it a payload here")
-        return source(payload) if callable(source) else source
-
+    computed = partial(_computed, job, payload, "flow")
     if isinstance(job, str):
         return merged([computed(given)])
     own = merged([computed(job.options.get("flow"))])
@@ -224,7 +240,8 @@ def later_options(job: JobDefinition[Any, Any] | str, payload: Any) -> pb.JobOpt
     if unusable := ", ".join(sorted(job.options.keys() - _LATER_OPTIONS)):
         remedy = "Use a definition without that option here."
         raise ValueError(f"job {job.queue!r} has {unusable}, which a callback cannot have. {remedy}")
-    request = enqueue_request(job.queue, MISSING, {**job.options, "flow": flow_of(job, payload, None)})
+    computed: JobOptions = {"flow": flow_of(job, payload, None), "tags": tags_of(job, payload, None)}
+    request = enqueue_request(job.queue, MISSING, job.options | computed)
     return pb.JobOptions(**{field.name: value for field, value in request.ListFields() if field.name in _LATER_FIELDS})
 
 
@@ -239,6 +256,8 @@ def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: Job
     fields: Any = {"queue": queue_of(job), "payload_json": payload_text(job, payload), "retry_backoff": DEFAULT_BACKOFF}
     if "flow" in options or (not isinstance(job, str) and job.collect):
         options = {**options, "flow": flow_of(job, payload, given.get("flow"))}
+    if "tags" in options:
+        options = {**options, "tags": tags_of(job, payload, given.get("tags"))}
     for name, value in options.items():
         if value is not None or name in OPTIONS_TAKING_NONE:
             field, encode = OPTION_FIELDS[name]

@@ -82,7 +82,7 @@ class JobOptions[In = Any](TypedDict, total=False):
             the `scheduled` state, even if the time is in the past. To give a delay instead of a time, use
             `delay`. You cannot combine the two.
         tags: Labels for the job, as a JSON object. You can use tags in searches, budgets and approval
-            policies.
+            policies. You can also pass a function that returns the tags for a payload.
         traceparent: The W3C trace context that the worker's span continues. By default, the client takes it
             from the active OpenTelemetry span, if it is set up for that.
         tracestate: The W3C `tracestate` that belongs to `traceparent`. By default, it also comes from the
@@ -129,7 +129,7 @@ class JobOptions[In = Any](TypedDict, total=False):
     backoff_base: Duration
     backoff_max: Duration
     scheduled_at: datetime
-    tags: Mapping[str, Any]
+    tags: Mapping[str, Any] | Callable[[In], Mapping[str, Any] | None]
     traceparent: str
     tracestate: str
     checkpoint: Any
