@@ -60,6 +60,23 @@ async function listen(respond: Respond, port?: number, tls?: https.ServerOptions
   return `${tls ? "https" : "http"}://127.0.0.1:${port}/jobs`;
 }
 
+test.concurrent("a handler gets the trace context of its job as headers, unless it is invalid", async () => {
+  const traceparent = `00-${"1".repeat(32)}-${"2".repeat(16)}-01`;
+  const contexts = [
+    { traceparent, tracestate: "a=1" },
+    { traceparent, tracestate: "a=\n" },
+    { traceparent: "é\n" },
+    {},
+  ];
+  const ids = await Promise.all(contexts.map((context) => add("traced", context)));
+  const url = await listen((response, _, { headers }) =>
+    response.end(JSON.stringify({ traceparent: headers.traceparent, tracestate: headers.tracestate })),
+  );
+  corvoRun(`-q traced --url ${url} --limit 4`);
+  const jobs = await Promise.all(ids.map((id) => reaches(id, "completed")));
+  expect(jobs.map(({ result }) => result)).toEqual([contexts[0], { traceparent }, {}, {}]);
+});
+
 test
   .runIf(available("a JDK", await works("javac", "-version")))
   .concurrent(

@@ -101,6 +101,13 @@ test("the program knows its job, and runs in the folder of corvo run", async () 
   expect((await jobIs(id)).result).toEqual([id, id, "knows", "1", { tenant: "acme" }, { page: 3 }, process.cwd()]);
 });
 
+test("the program can continue the trace of its job", async () => {
+  const traceparent = `00-${"1".repeat(32)}-${"2".repeat(16)}-01`;
+  const id = await added("traced", { traceparent, tracestate: "vendor=a" });
+  await corvo(`run -q traced --limit 1 -- ${script("trace.sh", `printf '["%s","%s"]' "$TRACEPARENT" "$TRACESTATE"`)}`);
+  expect((await jobIs(id)).result).toEqual([traceparent, "vendor=a"]);
+});
+
 test.each([
   [10, "variable"],
   [131_052, "variable"],

@@ -1,13 +1,13 @@
 // Builds the HTTP request that delivers a task's result to its webhook, in codeQ's format.
 
-import type { QueriedJob, WebhookDeliveryRecord } from "@corvo/engine";
+import type { WebhookDeliveryRecord } from "@corvo/engine";
 import { namespaceIn, parseJobId } from "@corvo/protocol";
 import { JobDamaged } from "@corvo/replica";
 import { ArchiveDamaged } from "@corvo/storage";
 import type { Message } from "../features/webhooks/deliverer.js";
 import { plainQueue } from "../features/webhooks/sign.js";
 import { signedHeaders } from "../features/webhooks/sign-codeq.js";
-import { isTraceparent, isTraceState } from "../tracing/context.js";
+import { traceHeaders } from "../tracing/context.js";
 import type { CodeqDeps } from "./deps.js";
 import { commandOf, resultOf } from "./task.js";
 
@@ -37,9 +37,10 @@ export async function taskCallback(
   const artifacts = result.artifacts.length === 0 ? null : result.artifacts;
   const text = JSON.stringify({ taskId, eventType: command, status, result: 0, error, artifacts, completedAt });
   const body = Buffer.from(text.replace('"result":0', () => `"result":${json}`));
+  const trace = traceHeaders(job.request.traceparent, job.request.codeqTraceState);
   return {
     url: event.url,
-    headers: { ...signedHeaders(codeq.webhookHmacSecret, body, deps.nowMs()), ...traceHeaders(job) },
+    headers: { ...signedHeaders(codeq.webhookHmacSecret, body, deps.nowMs()), ...trace },
     body,
     hasOwnPace: true,
     attemptsMax: codeq.resultWebhookMaxAttempts,
@@ -64,13 +65,6 @@ function ignoreErased(cause: unknown): undefined {
  */
 function ignoreLost(cause: unknown): undefined {
   if (!(cause instanceof JobDamaged && cause.lostAt !== undefined)) throw cause;
-}
-
-/** Returns the headers that continue the producer's trace. */
-function traceHeaders({ request }: QueriedJob): Record<string, string> {
-  const { traceparent, codeqTraceState: tracestate } = request;
-  if (!isTraceparent(traceparent)) return {};
-  return { traceparent, ...(isTraceState(tracestate) && { tracestate }) };
 }
 
 /**

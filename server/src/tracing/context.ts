@@ -17,6 +17,12 @@ export function isTraceState(value: unknown): value is string {
   return typeof value === "string" && /^[\t -~]{1,1024}$/.test(value);
 }
 
+/** Returns the headers that continue a job's trace. A producer can store any text, so invalid values are left out. */
+export function traceHeaders(traceparent: string, tracestate: string): Record<string, string> {
+  if (!isTraceparent(traceparent)) return {};
+  return { traceparent, ...(isTraceState(tracestate) && { tracestate }) };
+}
+
 /**
  * Formats a span's context as a W3C `traceparent` header. The "sampled" flag is always set, because this server creates
  * spans only for sampled traces.

@@ -59,7 +59,7 @@ export const run: CommandSpec = {
     },
   ],
   notes: [
-    "Your program runs in the current directory and receives the job's payload on standard input. Its environment contains CORVO_JOB_ID, CORVO_STABLE_KEY, CORVO_QUEUE, CORVO_ATTEMPT, CORVO_MAX_ATTEMPTS (also as CORVO_MAX_RETRIES), CORVO_FENCE and CORVO_TAGS. If the job has a checkpoint, CORVO_CHECKPOINT_FILE names a temporary file with it. One below 128 KiB is also in CORVO_CHECKPOINT.",
+    "Your program runs in the current directory and receives the job's payload on standard input. Its environment contains CORVO_JOB_ID, CORVO_STABLE_KEY, CORVO_QUEUE, CORVO_ATTEMPT, CORVO_MAX_ATTEMPTS (also as CORVO_MAX_RETRIES), CORVO_FENCE and CORVO_TAGS, and TRACEPARENT and TRACESTATE if the job belongs to a trace. If the job has a checkpoint, CORVO_CHECKPOINT_FILE names a temporary file with it. One below 128 KiB is also in CORVO_CHECKPOINT.",
     "If the program exits with code 0, the job is completed. Its standard output becomes the job's result, as a string unless it is JSON. If that is larger than the server's --max-payload-size or not UTF-8, the job is completed without a result.",
 
     "Any other exit code fails the attempt. The last line of standard error becomes the error message, and the last 16 KiB become the backtrace.",

@@ -13,6 +13,7 @@ import { standardHeaders } from "@corvo/protocol/webhook-signature";
 import { type JobContext, outcome } from "@corvo/sdk";
 import { fetchedJobJson } from "@corvo/server/fetched-job-json";
 import { trustSystemCertificates } from "@corvo/server/outgoing";
+import { traceHeaders } from "@corvo/server/trace-context";
 import { shortDuration } from "../text/format.js";
 import type { HttpTarget } from "./http-target.js";
 import { credentialMask } from "./mask-credentials.js";
@@ -93,6 +94,7 @@ function connector({ url, secret, headers }: HttpTarget): (job: JobContext) => P
       method: "POST",
       headers: {
         ...headers,
+        ...traceHeaders(job.traceparent, job.tracestate),
         ...standardHeaders(secret, `${job.id}_${job.fence}`, body, Date.now()),
         "content-type": "application/json",
         "content-length": body.length,

@@ -2,6 +2,7 @@
 
 import { inspect } from "node:util";
 import { type JobContext, outcome } from "@corvo/sdk";
+import { traceHeaders } from "@corvo/server/trace-context";
 import { exitCodes, Failure } from "../core/failure.js";
 import type { ProgramCall, ProgramEnd, RunningProgram } from "../core/io.js";
 import type { Session } from "../core/session.js";
@@ -59,6 +60,7 @@ function resultOfProgram({ stdout }: ProgramEnd): HandlerResult {
 
 /** Returns the environment variables that describe a job to its program. JSON values are passed unchanged. */
 function environmentOf(job: JobContext): Record<string, string> {
+  const { traceparent, tracestate = "" } = traceHeaders(job.traceparent, job.tracestate);
   return {
     CORVO_JOB_ID: job.id,
     CORVO_STABLE_KEY: job.stableKey,
@@ -68,6 +70,7 @@ function environmentOf(job: JobContext): Record<string, string> {
     CORVO_MAX_RETRIES: String(job.maxAttempts),
     CORVO_FENCE: String(job.fence),
     CORVO_TAGS: job.tagsJson,
+    ...(traceparent && { TRACEPARENT: traceparent, TRACESTATE: tracestate }),
   };
 }
 
