@@ -153,6 +153,23 @@ export const jobRows: readonly Row[] = [
   },
   {
     method: "POST",
+    path: "/jobs/change",
+    cases: [
+      {
+        what: "by its unique key",
+        async given(world) {
+          const queue = world.queue();
+          return { queue, id: await world.rest.add(queue, { unique_key: "k" }) };
+        },
+        body: { queue: "{queue}", unique_key: "k", delay: "1h" },
+        status: 200,
+        answers: { job_id: "{id}", queue: "{queue}", state: "scheduled" },
+        ours: "new",
+      },
+    ],
+  },
+  {
+    method: "POST",
     path: "/jobs/await",
     cases: [
       {

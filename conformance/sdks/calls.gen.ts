@@ -56,6 +56,7 @@ export const generatedCalls = {
   "move": { method: job.JobService.method.moveJob, ...{"args":["jobId","queue"],"fields":{"jobId":"job_id","queue":"queue"}} },
   "requeue": { method: job.JobService.method.requeueJob, ...{"args":["jobId"],"fields":{"jobId":"job_id"}} },
   "setPriority": { method: job.JobService.method.changeJobPriority, ...{"args":["jobId","priority"],"fields":{"jobId":"job_id","priority":"priority"}} },
+  "changeJob": { method: job.JobService.method.changeJob, ...{"args":[],"fields":{"jobId":"job_id","idempotencyKey":"idempotency_key","queue":"queue","uniqueKey":"unique_key","scheduledAt":"scheduled_at","delayMs":"delay_ms","priority":"priority","payload":"payload_json","note":"note"}} },
   "delete": { method: job.JobService.method.deleteJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","force":"force","ifState":"if_state"}} },
   "events": { method: event.EventService.method.listEvents, ...{"args":[],"fields":{"after":"after_seq","limit":"limit","queues":"queues","jobIds":"job_ids","types":"types","workerId":"worker_id","newestFirst":"newest_first","before":"before_seq"}} },
   "createJobToken": { method: output.OutputService.method.createJobToken, ...{"args":["jobId"],"fields":{"jobId":"job_id","ttlMs":"ttl_ms","logs":"logs","questions":"questions","signals":"signals"}} },

@@ -247,6 +247,58 @@ func (c *Client) SetPriority(ctx context.Context, jobID string, priority Priorit
 	return err
 }
 
+// JobChange holds the options of [Client.ChangeJob].
+type JobChange struct {
+	// JobID is the ID of the job.
+	JobID string
+
+	// IdempotencyKey is the idempotency key with which the job was enqueued.
+	IdempotencyKey string
+
+	// Queue is the queue in which the job was enqueued, even if it has been moved since. It is required with
+	// `UniqueKey`.
+	Queue string
+
+	// UniqueKey is the unique key with which the job was enqueued.
+	UniqueKey string
+
+	// ScheduledAt is the new time at which the job may run. A time in the past makes it ready now. If the job
+	// expires, that period starts again when the job is due.
+	ScheduledAt time.Time
+
+	// Delay is how long the job waits from now on. You cannot combine it with `ScheduledAt`. The longest allowed
+	// duration is 366 days.
+	Delay *time.Duration
+
+	// Priority is the new priority. A pending job goes behind the other jobs of that priority.
+	Priority Priority
+
+	// Payload is the new payload, which replaces the whole of the old one. You also need the permission to enqueue.
+	// It is rejected if the job has ever been held, collects items, records its creator, has steps, or was enqueued
+	// by a step.
+	Payload any
+}
+
+// ChangeJob changes the time, the priority or the payload of a job that has not started. Pass `JobID`, or
+// `IdempotencyKey`, or `Queue` and `UniqueKey`. All changes take effect together, and the job keeps its ID,
+// keys, tags and flow. The request fails with `WRONG_STATE`, and changes nothing, if a worker has ever fetched
+// the job or it has finished.
+func (c *Client) ChangeJob(ctx context.Context, o JobChange, options ...CallOption) (ChangedJob, error) {
+	check, request := new(convert.Check), new(corvov1.ChangeJobRequest)
+	request.JobId = o.JobID
+	request.IdempotencyKey = o.IdempotencyKey
+	request.Queue = o.Queue
+	request.UniqueKey = o.UniqueKey
+	request.ScheduledAt = convert.TimestampOf(o.ScheduledAt)
+	request.DelayMs = convert.MapPointer(o.Delay, func(item time.Duration) int64 {
+		return convert.DurationIn[int64](check, "delay", item, time.Millisecond)
+	})
+	request.Priority = string(convert.CheckedWord(check, "priority", o.Priority, "critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"))
+	request.PayloadJson = check.JSON("payload", o.Payload)
+	response, err := checkedCall(ctx, c, check, c.rpc.job.ChangeJob, request, options...)
+	return decodeChangedJob(response), err
+}
+
 // Delete permanently deletes a job in any state. Its data is erased from the server's files within the time of
 // `--erase-within`, which is one hour by default.
 //
@@ -832,6 +884,18 @@ type RetryJobResult struct {
 	NewJobID string
 }
 
+// ChangedJob is the result of `ChangeJob`.
+type ChangedJob struct {
+	// JobID is the ID of the job.
+	JobID string
+
+	// Queue is the queue that the job is in.
+	Queue string
+
+	// State is the job's state after the change: `scheduled`, `pending` or `held`.
+	State JobState
+}
+
 // Event is something that happened to a job, a queue or another object. An event with no fields set is a
 // keep-alive message.
 type Event struct {
@@ -1202,6 +1266,16 @@ func decodeRetryJobResult(message *corvov1.RetryJobResponse) (value RetryJobResu
 	}
 	value.HoldReason = message.GetHoldReason()
 	value.NewJobID = message.GetNewJobId()
+	return value
+}
+
+func decodeChangedJob(message *corvov1.ChangeJobResponse) (value ChangedJob) {
+	if message == nil {
+		return value
+	}
+	value.JobID = message.GetJobId()
+	value.Queue = message.GetQueue()
+	value.State = JobState(convert.EnumWord("JOB_STATE_", message.GetState()))
 	return value
 }
 
@@ -1696,4 +1770,8 @@ const (
 
 	// A probe has succeeded, so a tripped key lets its jobs start again. The event's data has `limit` and `key`.
 	EventTypeBreakerRecovered EventType = "breaker_recovered"
+
+	// A job that had not started was changed. The event's data has its `state`, and what the request has set: the
+	// new `scheduled_at`, the new `priority`, or `payload_replaced`.
+	EventTypeChanged EventType = "changed"
 )

@@ -107,6 +107,7 @@ const requests: Record<string, () => Init | Promise<Init>> = {
     await made(`fail/${jobId}`, { error: "e" });
     return { jobId };
   },
+  ChangeJob: async () => ({ jobId: (await pending()).jobId, priority: "high" }),
   ChangeJobPriority: async () => ({ jobId: (await pending()).jobId, priority: "high" }),
   Bulk: async () => ({ action: "hold", filter: { queue: (await pending()).queue }, expectedCount: 1, async: true }),
   SealBatch: async () => ({ batchId: (await made("batch", { callback_queue: "q" })).batch_id }),

@@ -120,6 +120,8 @@ function samples({ name, fences }: Known, id: string): Record<string, JsonValue 
     window_ms: 1000,
     "AwaitJobsRequest.timeout_ms": 0,
     "ChangeJobPriorityRequest.priority": "high",
+    "ChangeJobRequest.priority": "high",
+    "ChangeJobRequest.queue": undefined,
     "DeleteLimitRequest.name": `${name}.unused`,
     "FindJobRequest.unique_key": name,
     "GetNamespaceRateLimitRequest.name": "acme",

@@ -275,6 +275,17 @@ compare("a worker that stops finishes as many jobs as it runs at once", ["Jobs t
   both(await queue.getCompletedCount(), (await corvo.queue("c")).completed, 1);
 });
 
+compare("a waiting job is changed", ["`job.changeDelay`"], async () => {
+  const job = await queue.add("a", "old", { delay: hour });
+  const { id } = await corvo.enqueue("q", "old", { delayMs: hour });
+  await job.updateData("new");
+  await job.changePriority({ priority: 5 });
+  await job.changeDelay(0);
+  await corvo.changeJob({ jobId: id, payload: "new", priority: "5", delayMs: 0 });
+  both(await bullTake(), await corvoTake(), ["new"]);
+  await expect(corvo.changeJob({ jobId: id, payload: "late" })).rejects.toMatchObject({ reason: "WRONG_STATE" });
+});
+
 compare("lower numbers run first", ["Jobs without a priority"], async () => {
   for (const priority of [9, 3, 1, undefined]) await queue.add("a", priority ?? "none", { priority });
   await (await queue.add("a", "changed")).changePriority({ priority: 5 });

@@ -88,6 +88,31 @@ it("does not retry or cancel one job that has run since its page was drawn", asy
   expect(await statesOf([dead, pending])).toEqual(["dead", "active"]);
 });
 
+it("changes only what was edited, once, and not after a colleague's change", async () => {
+  const id = await server.rest.add("planned", { payload: { room: "A" }, delay: "1h" });
+  const [first, second] = [await visit(`jobs/${id}`), await visit(`jobs/${id}`)];
+  for (const page of [first, second]) await choose(page, "this page", "Change");
+  const before = await server.rest.job(id);
+  await first.getByLabel("Payload (JSON)").fill('{"room": "B"}');
+  await expectAccessible(first);
+  await loseResponses(first, "ChangeJob");
+  await submit(first);
+  await first.getByText("You can try again").waitFor();
+  await first.unrouteAll();
+  await submit(first);
+  await first.getByText("Job changed").waitFor();
+
+  await second.getByLabel("Run at").fill("");
+  await submit(second);
+  expect(await message(second)).toContain("someone has changed it");
+  expect(await server.rest.job(id)).toMatchObject({ payload: { room: "B" }, scheduled_at: before.scheduled_at });
+
+  await choose(first, "this page", "Change");
+  await first.getByLabel("Run at").fill("2099-01-02T03:04");
+  await submit(first);
+  await expect.poll(async () => (await server.rest.job(id)).scheduled_at).toMatch(/^2099-01-0/);
+});
+
 it("says why ticked jobs cannot be cancelled", async () => {
   await finished("over", "ack");
   const page = await tickAll("over", "Cancel");

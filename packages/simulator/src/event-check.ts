@@ -97,7 +97,7 @@ export class EventCheck {
     this.#atMs = atMs;
     if (this.#hook) this.#line.push({ seq, dead: false });
     const known = this.#jobs.get(jobId);
-    const states = after[type];
+    const states = type === "changed" ? [JSON.parse(data).state as string] : after[type];
     if (states !== undefined) this.#jobs.set(jobId, { states, queue });
     else if (type === "moved" && known) known.queue = queue;
     for (const [id, one] of this.#jobs) {

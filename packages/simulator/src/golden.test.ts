@@ -7,6 +7,7 @@ import { type GoldenLog, goldenLogOf, recordGolden, replayGolden } from "./golde
 import { modelledVerbs } from "./model/model.js";
 import { randomProgram } from "./program.js";
 import { randomBreakerProgram } from "./program-breakers.js";
+import { withChanges } from "./program-changes.js";
 import { randomFamilyProgram } from "./program-families.js";
 import { randomFlowProgram } from "./program-flow.js";
 import { EngineRun } from "./steps/run.js";
@@ -50,6 +51,7 @@ beforeAll(async () => {
   logs.push(recordGolden(flowSeed, randomFlowProgram(flowSeed, steps)));
   logs.push(recordGolden(breakerSeed, randomBreakerProgram(breakerSeed, steps)));
   logs.push(recordGolden(familySeed, randomFamilyProgram(familySeed, steps)));
+  logs.push(recordGolden(flowSeed, withChanges(randomFlowProgram)(flowSeed, steps)));
   logs.push(await recordGoldenWorkflows());
   writeFileSync(new URL(current, folder), `${JSON.stringify(logs)}\n`);
 }, 300_000);

@@ -2,7 +2,7 @@
 // starts early. It uses neither the engine nor the model, so it also finds mistakes that the two have in common.
 
 import { BudgetInvariants } from "./budget-invariants.js";
-import { type JobHistory, sendBack, unknownJob } from "./job-history.js";
+import { type JobHistory, sendBack, setTime, unknownJob } from "./job-history.js";
 import { single } from "./model/bulk.js";
 import type {
   AckItem,
@@ -144,6 +144,9 @@ export class Invariants {
           const { queue, tags } = this.#jobs.get(command.jobId)!;
           this.#added({ queue, tags }, outcome.jobId, outcome.status);
         }
+        break;
+      case "changeJob":
+        if (outcome.kind === "done") setTime(this.#job(outcome.fields!.jobId as string), command, this.#nowMs);
         break;
       case "putSchedule":
         this.#requests.scheduled(command.job);

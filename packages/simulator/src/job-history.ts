@@ -78,3 +78,12 @@ export function sendBack(
   const dueMs = delayMs ? nowMs + delayMs : 0;
   Object.assign(job, { active: false, attempt: job.attempt - (countAttempt ? 0 : 1), dueMs, delayed: true });
 }
+
+/** Records the time that a change has given a job, if any. A held job gets it when it is approved. */
+export function setTime(job: JobHistory, time: { scheduledAtMs?: number; delayMs?: number }, nowMs: number): void {
+  const dueMs = time.delayMs === undefined ? time.scheduledAtMs : nowMs + time.delayMs;
+  if (dueMs === undefined) return;
+  job.delayed = time.delayMs !== undefined;
+  job.heldDueMs = dueMs > nowMs ? dueMs : 0;
+  if (job.dueMs !== Infinity) job.dueMs = job.heldDueMs;
+}

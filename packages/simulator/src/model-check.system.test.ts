@@ -6,6 +6,7 @@ import { Model } from "./model/model.js";
 import { type Coverage, checkProgram, checkSeed, Disagreement, noCoverage } from "./model-check.js";
 import { randomProgram } from "./program.js";
 import { randomBreakerProgram } from "./program-breakers.js";
+import { withChanges } from "./program-changes.js";
 import { randomFamilyProgram } from "./program-families.js";
 import { randomFlowProgram } from "./program-flow.js";
 import { randomWaitProgram } from "./program-waits.js";
@@ -138,6 +139,16 @@ test("engine and model agree on children, decisions and output", async () => {
     expect([...coverage.outcomes.keys()]).toEqual(
       expect.arrayContaining(["appendOutput outputAppended", "lease revoked, retried"]),
     );
+});
+
+test.each([
+  ["plain jobs", randomProgram],
+  ["flow control", randomFlowProgram],
+])("engine and model agree on changes of waiting jobs, with %s", async (_, generate) => {
+  const coverage = noCoverage();
+  await forEachSeed([1, 2], 0.1, (seed) => checkSeed(seed, steps, coverage, withChanges(generate)));
+  if (requestedSeed === undefined)
+    expect([...coverage.outcomes.keys()]).toEqual(expect.arrayContaining(["changeJob done", "changeJob refused"]));
 });
 
 /** A small set of programs with linked jobs that together have all the outcomes below. */

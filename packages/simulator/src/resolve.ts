@@ -6,6 +6,7 @@ import type { Command, LimitReport, NewJob, RequestId } from "./model/command.js
 import { contentOf } from "./model/command.js";
 import type { Model } from "./model/model.js";
 import type { Job } from "./model/state.js";
+import { ended } from "./model/workflows.js";
 import type { AckSpec, BatchSpec, FenceSpec, JobSpec, JobToAdd, Spec, TaskSpec } from "./spec.js";
 import { validated } from "./validate-spec.js";
 
@@ -45,6 +46,15 @@ function requestIdOf(id: string, command: Command): RequestId {
 function isAmong(job: Job | undefined, { among }: JobSpec): boolean {
   if (job === undefined) return false;
   return among === "agent" ? job.agent !== undefined : job.state === among;
+}
+
+/** Returns the fields that name an unfinished job of the caller's namespace by a key, if it has that kind of key. */
+function keyOf(job: Job | undefined, { byKey, namespace = "" }: Extract<Spec, { do: "change" }>) {
+  if (job === undefined || ended(job)) return undefined;
+  const [queue, owner = ""] = job.addedTo.split("::").reverse();
+  if (owner !== namespace) return undefined;
+  if (byKey === "unique" && job.uniqueKey) return { queue, uniqueKey: job.uniqueKey };
+  return byKey === "idempotency" && job.idempotencyKey ? { idempotencyKey: job.idempotencyKey } : undefined;
 }
 
 function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen }: Past): Command {
@@ -166,6 +176,14 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
       const holdId =
         spec.holdsAgo === undefined ? undefined : model.state.jobs.get(jobId)?.holdIds.at(-1 - spec.holdsAgo);
       return { ...spec.command, jobId, ...(holdId && { holdId }) } as Command;
+    }
+    case "change": {
+      const { scheduledInMs, delayMs, priority, payload } = spec;
+      const scheduledAtMs = scheduledInMs === undefined ? undefined : nowMs + scheduledInMs;
+      const jobId = idOf(spec.job);
+      const key = keyOf(model.state.jobs.get(jobId), spec);
+      const target = { jobId: key ? "" : jobId, idempotencyKey: "", queue: "", uniqueKey: "", ...key };
+      return { verb: "changeJob", ...target, scheduledAtMs, delayMs, priority, payload, note: "" };
     }
     case "bulk": {
       const { action, queue, priority } = spec;

@@ -113,6 +113,16 @@ export type Spec = { requestId?: string; namespace?: string } & (
   | { do: "appendOutput"; job: JobSpec; fence: FenceSpec; resent: number; items: OutputChunk["entries"] }
   /** `holdsAgo` makes a decision name a hold of the job, which may have ended. 0 is the newest. */
   | { do: "onJob"; job: JobSpec; holdsAgo?: number; command: WithoutJobId<Command> }
+  /** With `byKey`, the job is named by that key if it is unfinished and has one. */
+  | {
+      do: "change";
+      job: JobSpec;
+      byKey?: "unique" | "idempotency";
+      scheduledInMs?: number;
+      delayMs?: number;
+      priority: string;
+      payload: string;
+    }
   | { do: "bulk"; action: BulkCommand["action"]; jobs: JobSpec[]; queue: string; priority: string }
   | {
       do: "bulkStart";

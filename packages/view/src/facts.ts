@@ -74,9 +74,11 @@ export function fullChain(queue: string, chain: string): string {
   return namespace === "" || isServerChainId(chain) || chain.startsWith(prefix) ? chain : prefix + chain;
 }
 
-/** Reports whether a job was sent back for revision, which can change its payload. */
-export function wasRevised(bytes: Buffer, documentStart: number, documentEnd: number): boolean {
-  return documentEnd > documentStart && document.read(bytes, documentStart, documentEnd).revisions > 0;
+/** Reports whether a job was changed or sent back for revision, either of which can replace its payload. */
+export function wasEdited(bytes: Buffer, documentStart: number, documentEnd: number): boolean {
+  if (documentEnd <= documentStart) return false;
+  const { revisions, changedIndex } = document.read(bytes, documentStart, documentEnd);
+  return revisions > 0 || changedIndex > 0;
 }
 
 /** Separates errors, so that no search matches across two of them. */

@@ -1,5 +1,5 @@
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
-import { DeleteJobRequestSchema, RejectJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { ChangeJobRequestSchema, DeleteJobRequestSchema, RejectJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { forEachSeed } from "../../../tools/seeded.js";
@@ -108,22 +108,24 @@ test("a text index spares a search the payloads that cannot match, and is remove
   expect(view.store.db.prepare("SELECT count(*) FROM words").pluck().get()).toBe(0);
 });
 
-test("a job whose payload was replaced or revised is found by its new words only", () => {
+test("a job whose payload was replaced, changed or revised is found by its new words only", () => {
   const view = newView();
   view.setTextIndex("q", true);
   const flow = { sequence: { key: "k", mode: SequenceMode.REPLACE } };
   view.enqueue("q", '"old"', { flow });
   const jobId = view.enqueue("q", '"old"');
+  const changedId = view.enqueue("q", '"old"');
   view.follow();
   view.indexText();
   view.enqueue("q", '"fresh"', { flow });
+  view.send(Verb.CHANGE_JOB, ChangeJobRequestSchema, { jobId: changedId, payloadJson: '"fresh"' });
   view.send(Verb.HOLD, RejectJobRequestSchema, { jobId });
   view.send(Verb.REJECT, RejectJobRequestSchema, { jobId, revise: true, payloadJson: '"fresh"' });
   view.follow();
-  expect(view.fulltext("fresh")).toHaveLength(2);
+  expect(view.fulltext("fresh")).toHaveLength(3);
   view.indexText();
   const withWord = view.store.db.prepare("SELECT count(*) FROM words WHERE words MATCH ?").pluck();
-  expect([withWord.get("old"), withWord.get("fresh")]).toEqual([0, 2]);
+  expect([withWord.get("old"), withWord.get("fresh")]).toEqual([0, 3]);
 });
 
 test("a text index does not rule out a job whose payload it could not read", () => {

@@ -17,7 +17,7 @@ import type { ArchiveRange } from "@corvo/storage";
 import type BetterSqlite3 from "better-sqlite3";
 import { agentText } from "./agent.js";
 import { BlockWriter } from "./blocks.js";
-import { factsOfDocument, factsOfRequest, fullChain, noDocument, wasRevised } from "./facts.js";
+import { factsOfDocument, factsOfRequest, fullChain, noDocument, wasEdited } from "./facts.js";
 import { JobWriter } from "./job-writer.js";
 import { type Db, fact, makeIndexes, makeTables, setFact, settings } from "./schema.js";
 import { pairsOfJob, type Rare } from "./tags.js";
@@ -335,9 +335,9 @@ export class ViewStore {
     const completed = row.completed || null;
     this.written++;
     if (segment !== null) this.blocks.jobFinished(row, priority, d.errors !== null);
-    // A merge into a sequence's job and a revision change the payload.
+    // A merge into a sequence's job changes the payload too.
     if (this.text.isUsed)
-      this.text.jobWritten(seq, serial, flow !== null || wasRevised(bytes, documentStart, documentEnd));
+      this.text.jobWritten(seq, serial, flow !== null || wasEdited(bytes, documentStart, documentEnd));
     const plain =
       !entered &&
       row.awaited === null &&

@@ -3,6 +3,7 @@
 import type { DescField, DescMethod } from "@bufbuild/protobuf";
 import {
   CancelJobRequestSchema,
+  ChangeJobRequestSchema,
   JobService,
   RejectJobRequestSchema,
   RetryJobRequestSchema,
@@ -135,6 +136,7 @@ const accessTo = (method: DescMethod): Access => accessOf(method, restExtensions
  */
 const guardedFields = [
   { field: CommitRequestSchema.field.jobs, needs: WorkerService.method.enqueue },
+  { field: ChangeJobRequestSchema.field.payloadJson, needs: WorkerService.method.enqueue },
   { field: RejectJobRequestSchema.field.revise, needs: JobService.method.approveJob },
   // Each of these three can repeat a payment, keep one that should be refunded, or refund goods that have shipped.
   { field: RetryJobRequestSchema.field.asNew, needs: JobService.method.approveJob },

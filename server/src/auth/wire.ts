@@ -7,6 +7,7 @@ import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   BulkGetJobsRequestSchema,
   CancelJobRequestSchema,
+  ChangeJobRequestSchema,
   RejectJobRequestSchema,
   RetryJobRequestSchema,
 } from "@corvo/gen/corvo/v1/job_pb.js";
@@ -60,6 +61,7 @@ const counters = new Map<DescField, Count>([
   [pb.AckBatchRequestSchema.field.items, counter(fast.AckBatchRequestReader, (r) => r.itemsCount)],
   [pb.CommitRequestSchema.field.jobs, counter(fast.CommitRequestReader, (r) => r.jobsCount)],
   [BulkGetJobsRequestSchema.field.jobIds, decoding(BulkGetJobsRequestSchema, (r) => r.jobIds.length)],
+  [ChangeJobRequestSchema.field.payloadJson, decoding(ChangeJobRequestSchema, (r) => r.payloadJson.length)],
   [RejectJobRequestSchema.field.revise, decoding(RejectJobRequestSchema, (r) => Number(r.revise))],
   [RetryJobRequestSchema.field.asNew, decoding(RetryJobRequestSchema, (r) => Number(r.asNew))],
   [RetryJobRequestSchema.field.skipUndo, decoding(RetryJobRequestSchema, (r) => Number(r.skipUndo))],

@@ -34,6 +34,7 @@ import { principalOf } from "../auth/principal.js";
 import { traceAcks, tracing, withTrace } from "../tracing/carry.js";
 import { callOf } from "../util/call-context.js";
 import { toRpcError } from "../util/messages.js";
+import { diskRefusal } from "./admission.js";
 import { checkAccessUnchanged, submitFor } from "./changes.js";
 import { callerOf, clientOfCall, namespaceOfJobs, readsOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
@@ -72,6 +73,28 @@ export function command<I extends DescMessage, O extends DescMessage>(
   const { handle } = commandHandler(deps, rule);
   return async (request, context) =>
     fromBinary(method.output, await handle(callOf(context), toBinary(method.input, request)));
+}
+
+/**
+ * Works like `command`, for a request that adds data of this size to an existing job. While the disk is too full for it, the
+ * request follows the rule of new jobs: it is rejected, unless it is a retry of one that has already succeeded.
+ */
+export function commandWithData<I extends DescMessage, O extends DescMessage>(
+  deps: RpcDeps,
+  method: DescMethodUnary<I, O>,
+  bytesOf: (request: MessageShape<I>) => number,
+): (request: MessageShape<I>, context: ConnectContext) => Promise<MessageShape<O>> {
+  const rule = commandRule(findVerb(method)!);
+  const run = command(deps, method);
+  const runIfRetried = command(deps, method, {
+    ...rule,
+    validate(bytes, options) {
+      const valid = rule.validate(bytes, options);
+      return isRefusal(valid) ? valid : { ...valid, addsJobs: true };
+    },
+  });
+  return (request, context) =>
+    (diskRefusal(deps, callOf(context), bytesOf(request)) ? runIfRetried : run)(request, context);
 }
 
 /**

@@ -37,6 +37,7 @@ export const readMessages = [
   "corvo.v1.Chain",
   "corvo.v1.ChainStep",
   "corvo.v1.ChangeJobPriorityRequest",
+  "corvo.v1.ChangeJobRequest",
   "corvo.v1.CommitRequest",
   "corvo.v1.DeleteJobRequest",
   "corvo.v1.EnqueueBatchRequest",

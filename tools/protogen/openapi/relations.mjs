@@ -213,6 +213,17 @@ export const relations = {
     implies(given("unique_key"), given("queue")),
     implies(given("idempotency_key"), { properties: every("queue unique_key", noText) }),
   ],
+  ChangeJobRequest: [
+    { oneOf: ["job_id", "idempotency_key", "unique_key"].map(given) },
+    implies(given("unique_key"), given("queue")),
+    implies(given("queue"), given("unique_key")),
+    oneOf({
+      ...every("scheduled_at delay_ms delay", { not: { type: "null" } }),
+      priority: { not: noText },
+      payload: {},
+    }),
+    whenGiven("scheduled_at", { properties: every("delay_ms delay", { type: "null" }) }),
+  ],
   RetryJobRequest: [
     whenGiven("from_step", { properties: { as_new: { const: true } }, required: ["as_new"] }),
     when("as_new", true, { properties: { skip_undo: { not: { const: true } } } }),

@@ -121,6 +121,9 @@ const (
 	EventType_EVENT_TYPE_BREAKER_TRIPPED EventType = 42
 	// A probe has succeeded, so a tripped key lets its jobs start again. The event's data has `limit` and `key`.
 	EventType_EVENT_TYPE_BREAKER_RECOVERED EventType = 43
+	// A job that had not started was changed. The event's data has its `state`, and what the request has set: the new
+	// `scheduled_at`, the new `priority`, or `payload_replaced`.
+	EventType_EVENT_TYPE_CHANGED EventType = 44
 )
 
 // Enum value maps for EventType.
@@ -170,6 +173,7 @@ var (
 		41: "EVENT_TYPE_PARKED",
 		42: "EVENT_TYPE_BREAKER_TRIPPED",
 		43: "EVENT_TYPE_BREAKER_RECOVERED",
+		44: "EVENT_TYPE_CHANGED",
 	}
 	EventType_value = map[string]int32{
 		"EVENT_TYPE_UNSPECIFIED":          0,
@@ -216,6 +220,7 @@ var (
 		"EVENT_TYPE_PARKED":               41,
 		"EVENT_TYPE_BREAKER_TRIPPED":      42,
 		"EVENT_TYPE_BREAKER_RECOVERED":    43,
+		"EVENT_TYPE_CHANGED":              44,
 	}
 )
 
@@ -482,7 +487,7 @@ const file_corvo_v1_event_proto_rawDesc = "" +
 	"\tfirst_seq\x18\x03 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\bfirstSeq\x12!\n" +
 	"\blast_seq\x18\x04 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\alastSeq\x12&\n" +
 	"\x0fnext_before_seq\x18\x05 \x01(\x04R\rnextBeforeSeq\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\xa9\t\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\xc1\t\n" +
 	"\tEventType\x12\x1a\n" +
 	"\x16EVENT_TYPE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13EVENT_TYPE_ENQUEUED\x10\x01\x12\x16\n" +
@@ -528,7 +533,8 @@ const file_corvo_v1_event_proto_rawDesc = "" +
 	"\x17EVENT_TYPE_ROLLING_BACK\x10(\x12\x15\n" +
 	"\x11EVENT_TYPE_PARKED\x10)\x12\x1e\n" +
 	"\x1aEVENT_TYPE_BREAKER_TRIPPED\x10*\x12 \n" +
-	"\x1cEVENT_TYPE_BREAKER_RECOVERED\x10+2\x94\x01\n" +
+	"\x1cEVENT_TYPE_BREAKER_RECOVERED\x10+\x12\x16\n" +
+	"\x12EVENT_TYPE_CHANGED\x10,2\x94\x01\n" +
 	"\fEventService\x12\x83\x01\n" +
 	"\n" +
 	"ListEvents\x12\x1b.corvo.v1.ListEventsRequest\x1a\x1c.corvo.v1.ListEventsResponse\":\xa2\xb5\x18\x15\n" +

@@ -540,7 +540,9 @@ type Job struct {
 	StableKey string `protobuf:"bytes,178,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
 	// The settings that the job was given, in the form in which `Enqueue` takes them. Defaults are left out, and so are
 	// the job's data, its keys, its start time and its links to other jobs.
-	Options       *EnqueueRequest `protobuf:"bytes,315,opt,name=options,proto3" json:"options,omitempty"`
+	Options *EnqueueRequest `protobuf:"bytes,315,opt,name=options,proto3" json:"options,omitempty"`
+	// The position in the replicated log at which `ChangeJob` last changed the job, or 0 if it never has.
+	ChangedIndex  uint64 `protobuf:"varint,360,opt,name=changed_index,json=changedIndex,proto3" json:"changed_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1014,6 +1016,13 @@ func (x *Job) GetOptions() *EnqueueRequest {
 		return x.Options
 	}
 	return nil
+}
+
+func (x *Job) GetChangedIndex() uint64 {
+	if x != nil {
+		return x.ChangedIndex
+	}
+	return 0
 }
 
 // A job that another job depends on.
@@ -2969,6 +2978,230 @@ func (x *ChangeJobPriorityResponse) GetStatus() string {
 	return ""
 }
 
+// The parameters of `ChangeJob`.
+type ChangeJobRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the job.
+	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// The idempotency key with which the job was enqueued.
+	IdempotencyKey string `protobuf:"bytes,2,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	// The queue in which the job was enqueued, even if it has been moved since. It is required with `unique_key`.
+	Queue string `protobuf:"bytes,3,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The unique key with which the job was enqueued.
+	UniqueKey string `protobuf:"bytes,4,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
+	// The new time at which the job may run. A time in the past makes it ready now. If the job expires, that period
+	// starts again when the job is due.
+	ScheduledAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=scheduled_at,json=scheduledAt,proto3" json:"scheduled_at,omitempty"`
+	// How long the job waits from now on, in milliseconds. You cannot combine it with `scheduled_at`. REST also accepts
+	// `delay` with a duration such as `1h`.
+	DelayMs *int64 `protobuf:"varint,6,opt,name=delay_ms,json=delayMs,proto3,oneof" json:"delay_ms,omitempty"`
+	// The new priority. A pending job goes behind the other jobs of that priority.
+	Priority string `protobuf:"bytes,7,opt,name=priority,proto3" json:"priority,omitempty"`
+	// The new payload, which replaces the whole of the old one. You also need the permission to enqueue. It is rejected
+	// if the job has ever been held, collects items, records its creator, has steps, or was enqueued by a step.
+	PayloadJson string `protobuf:"bytes,8,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
+	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+	// get the original response and the request is not executed again.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes appear as
+	// the reason in the job's event.
+	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Changes the job only if it is still as you saw it, and fails with `WRONG_STATE` otherwise.
+	Seen          *SeenJob `protobuf:"bytes,255,opt,name=seen,proto3" json:"seen,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeJobRequest) Reset() {
+	*x = ChangeJobRequest{}
+	mi := &file_corvo_v1_job_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeJobRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeJobRequest) ProtoMessage() {}
+
+func (x *ChangeJobRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_job_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeJobRequest.ProtoReflect.Descriptor instead.
+func (*ChangeJobRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *ChangeJobRequest) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *ChangeJobRequest) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *ChangeJobRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *ChangeJobRequest) GetUniqueKey() string {
+	if x != nil {
+		return x.UniqueKey
+	}
+	return ""
+}
+
+func (x *ChangeJobRequest) GetScheduledAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ScheduledAt
+	}
+	return nil
+}
+
+func (x *ChangeJobRequest) GetDelayMs() int64 {
+	if x != nil && x.DelayMs != nil {
+		return *x.DelayMs
+	}
+	return 0
+}
+
+func (x *ChangeJobRequest) GetPriority() string {
+	if x != nil {
+		return x.Priority
+	}
+	return ""
+}
+
+func (x *ChangeJobRequest) GetPayloadJson() string {
+	if x != nil {
+		return x.PayloadJson
+	}
+	return ""
+}
+
+func (x *ChangeJobRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *ChangeJobRequest) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *ChangeJobRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+func (x *ChangeJobRequest) GetSeen() *SeenJob {
+	if x != nil {
+		return x.Seen
+	}
+	return nil
+}
+
+// The result of `ChangeJob`.
+type ChangeJobResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the job.
+	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// The queue that the job is in.
+	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The job's state after the change: `scheduled`, `pending` or `held`.
+	State JobState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.JobState" json:"state,omitempty"`
+	// The text that the audit log records for this request. It says what has changed, and never contains the payload.
+	Decision      string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeJobResponse) Reset() {
+	*x = ChangeJobResponse{}
+	mi := &file_corvo_v1_job_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeJobResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeJobResponse) ProtoMessage() {}
+
+func (x *ChangeJobResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_job_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeJobResponse.ProtoReflect.Descriptor instead.
+func (*ChangeJobResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *ChangeJobResponse) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *ChangeJobResponse) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *ChangeJobResponse) GetState() JobState {
+	if x != nil {
+		return x.State
+	}
+	return JobState_JOB_STATE_UNSPECIFIED
+}
+
+func (x *ChangeJobResponse) GetDecision() string {
+	if x != nil {
+		return x.Decision
+	}
+	return ""
+}
+
 // A job as a person saw it before they decided on an action. Copy the fields from the job. Corvo compares those that
 // you set, so that it notices if someone else has acted first, even if the job is in the same state again.
 type SeenJob struct {
@@ -2986,14 +3219,16 @@ type SeenJob struct {
 	// The ID of the first of the job's `holds`.
 	HoldId string `protobuf:"bytes,6,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	// How many of the workflow's undos had completed or been skipped.
-	UndoneCount   *uint32 `protobuf:"varint,7,opt,name=undone_count,json=undoneCount,proto3,oneof" json:"undone_count,omitempty"`
+	UndoneCount *uint32 `protobuf:"varint,7,opt,name=undone_count,json=undoneCount,proto3,oneof" json:"undone_count,omitempty"`
+	// The job's `changed_index`.
+	ChangedIndex  *uint64 `protobuf:"varint,360,opt,name=changed_index,json=changedIndex,proto3,oneof" json:"changed_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SeenJob) Reset() {
 	*x = SeenJob{}
-	mi := &file_corvo_v1_job_proto_msgTypes[30]
+	mi := &file_corvo_v1_job_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3005,7 +3240,7 @@ func (x *SeenJob) String() string {
 func (*SeenJob) ProtoMessage() {}
 
 func (x *SeenJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[30]
+	mi := &file_corvo_v1_job_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3018,7 +3253,7 @@ func (x *SeenJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenJob.ProtoReflect.Descriptor instead.
 func (*SeenJob) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{30}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SeenJob) GetId() string {
@@ -3070,6 +3305,13 @@ func (x *SeenJob) GetUndoneCount() uint32 {
 	return 0
 }
 
+func (x *SeenJob) GetChangedIndex() uint64 {
+	if x != nil && x.ChangedIndex != nil {
+		return *x.ChangedIndex
+	}
+	return 0
+}
+
 var File_corvo_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_job_proto_rawDesc = "" +
@@ -3089,7 +3331,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\x12)\n" +
 	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\x12\x1d\n" +
 	"\n" +
-	"error_type\x18h \x01(\tR\terrorType\"\xb7\x15\n" +
+	"error_type\x18h \x01(\tR\terrorType\"\xdd\x15\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -3171,7 +3413,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"retried_as\x18\xa9\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\tretriedAs\x12\x1e\n" +
 	"\n" +
 	"stable_key\x18\xb2\x01 \x01(\tR\tstableKey\x123\n" +
-	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptionsB\r\n" +
+	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptions\x12$\n" +
+	"\rchanged_index\x18\xe8\x02 \x01(\x04R\fchangedIndexB\r\n" +
 	"\v_chain_step\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
@@ -3313,7 +3556,28 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\";\n" +
 	"\x19ChangeJobPriorityResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x8e\x03\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xde\x04\n" +
+	"\x10ChangeJobRequest\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x120\n" +
+	"\x0fidempotency_key\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x0eidempotencyKey\x12\x1d\n" +
+	"\x05queue\x18\x03 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x05queue\x12&\n" +
+	"\n" +
+	"unique_key\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x12=\n" +
+	"\fscheduled_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\vscheduledAt\x12B\n" +
+	"\bdelay_ms\x18\x06 \x01(\x03B\"\x8a\xb5\x18\x1e2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dB\xaa\x02\x05delayH\x00R\adelayMs\x88\x01\x01\x12]\n" +
+	"\bpriority\x18\a \x01(\tBA\x8a\xb5\x18=\x8a\x01\bcritical\x8a\x01\x04high\x8a\x01\x06normal\x8a\x01\x03low\x8a\x01\x013\x8a\x01\x014\x8a\x01\x015\x8a\x01\x016\x8a\x01\x017\x8a\x01\x018\x8a\x01\x019R\bpriority\x12.\n" +
+	"\fpayload_json\x18\b \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12\x1d\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12&\n" +
+	"\x04seen\x18\xff\x01 \x01(\v2\x11.corvo.v1.SeenJobR\x04seen:\x06\x9a\xb5\x18\x02\b\x01B\v\n" +
+	"\t_delay_ms\"\xa6\x01\n" +
+	"\x11ChangeJobResponse\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
+	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x12.corvo.v1.JobStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\"\n" +
+	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\xcb\x03\n" +
 	"\aSeenJob\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\x02id\x12\x8c\x01\n" +
 	"\x05state\x18\x02 \x01(\tBv\x8a\xb5\x18r\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parkedR\x05state\x12\x1c\n" +
@@ -3322,10 +3586,12 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"started_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12\x1f\n" +
 	"\ahold_id\x18\x06 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\x12&\n" +
-	"\fundone_count\x18\a \x01(\rH\x01R\vundoneCount\x88\x01\x01B\n" +
+	"\fundone_count\x18\a \x01(\rH\x01R\vundoneCount\x88\x01\x01\x12)\n" +
+	"\rchanged_index\x18\xe8\x02 \x01(\x04H\x02R\fchangedIndex\x88\x01\x01B\n" +
 	"\n" +
 	"\b_attemptB\x0f\n" +
-	"\r_undone_count*\xa6\x02\n" +
+	"\r_undone_countB\x10\n" +
+	"\x0e_changed_index*\xa6\x02\n" +
 	"\bJobState\x12\x19\n" +
 	"\x15JOB_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11JOB_STATE_PENDING\x10\x01\x12\x14\n" +
@@ -3358,7 +3624,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x15CANCEL_CAUSE_REPLACED\x10\x03\x12\x17\n" +
 	"\x13CANCEL_CAUSE_BUDGET\x10\x04\x12\x17\n" +
 	"\x13CANCEL_CAUSE_PARENT\x10\x05\x12\x19\n" +
-	"\x15CANCEL_CAUSE_DEADLOCK\x10\x062\xee\x10\n" +
+	"\x15CANCEL_CAUSE_DEADLOCK\x10\x062\x8e\x12\n" +
 	"\n" +
 	"JobService\x12z\n" +
 	"\x06GetJob\x12\x17.corvo.v1.GetJobRequest\x1a\x18.corvo.v1.GetJobResponse\"=\xa2\xb5\x18\x10\n" +
@@ -3391,7 +3657,9 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"RequeueJob\x12\x1b.corvo.v1.RequeueJobRequest\x1a\x1c.corvo.v1.RequeueJobResponse\"g\x92\xb5\x18\x0f2\rREQUEUE_ERROR\xa2\xb5\x18\x13\n" +
 	"\x04jobs\x12\arequeue\x18\x06 \x03\xaa\xb5\x18\r\b-\x12\arequeue \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/api/v1/jobs/{job_id}/requeue\x12\xd2\x01\n" +
 	"\x11ChangeJobPriority\x12\".corvo.v1.ChangeJobPriorityRequest\x1a#.corvo.v1.ChangeJobPriorityResponse\"t\x92\xb5\x18\x102\x0ePRIORITY_ERROR\xa2\xb5\x18\x16\n" +
-	"\x04jobs\x12\bpriority\x18\x06 \x03@\x01\xaa\xb5\x18\x15\b,\x12\x0fchange_priority \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/jobs/{job_id}/priority\x12\x9f\x01\n" +
+	"\x04jobs\x12\bpriority\x18\x06 \x03@\x01\xaa\xb5\x18\x15\b,\x12\x0fchange_priority \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/jobs/{job_id}/priority\x12\x9d\x01\n" +
+	"\tChangeJob\x12\x1a.corvo.v1.ChangeJobRequest\x1a\x1b.corvo.v1.ChangeJobResponse\"W\x92\xb5\x18\x0e2\fCHANGE_ERROR\xa2\xb5\x18\x14\n" +
+	"\x04jobs\x12\x06change\x18\x06 \x03@\x01\xaa\xb5\x18\a\b\x9e\x01 \x01(\x02\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/api/v1/jobs/change\x12\x9f\x01\n" +
 	"\tDeleteJob\x12\x1a.corvo.v1.DeleteJobRequest\x1a\x1b.corvo.v1.DeleteJobResponse\"Y\x92\xb5\x18\x0e2\fDELETE_ERROR\xa2\xb5\x18\x12\n" +
 	"\x04jobs\x12\x06delete\x18\x06 \x03\xaa\xb5\x18\f\b\x10\x12\x06delete \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02\x17*\x15/api/v1/jobs/{job_id}B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
@@ -3408,7 +3676,7 @@ func file_corvo_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_corvo_v1_job_proto_goTypes = []any{
 	(JobState)(0),                     // 0: corvo.v1.JobState
 	(FailureKind)(0),                  // 1: corvo.v1.FailureKind
@@ -3443,84 +3711,91 @@ var file_corvo_v1_job_proto_goTypes = []any{
 	(*RequeueJobResponse)(nil),        // 30: corvo.v1.RequeueJobResponse
 	(*ChangeJobPriorityRequest)(nil),  // 31: corvo.v1.ChangeJobPriorityRequest
 	(*ChangeJobPriorityResponse)(nil), // 32: corvo.v1.ChangeJobPriorityResponse
-	(*SeenJob)(nil),                   // 33: corvo.v1.SeenJob
-	(*timestamppb.Timestamp)(nil),     // 34: google.protobuf.Timestamp
-	(*AgentState)(nil),                // 35: corvo.v1.AgentState
-	(*JobArtifact)(nil),               // 36: corvo.v1.JobArtifact
-	(*Flow)(nil),                      // 37: corvo.v1.Flow
-	(*AwaitedStep)(nil),               // 38: corvo.v1.AwaitedStep
-	(*Hold)(nil),                      // 39: corvo.v1.Hold
-	(*JobBatch)(nil),                  // 40: corvo.v1.JobBatch
-	(*Undoing)(nil),                   // 41: corvo.v1.Undoing
-	(*EnqueueRequest)(nil),            // 42: corvo.v1.EnqueueRequest
+	(*ChangeJobRequest)(nil),          // 33: corvo.v1.ChangeJobRequest
+	(*ChangeJobResponse)(nil),         // 34: corvo.v1.ChangeJobResponse
+	(*SeenJob)(nil),                   // 35: corvo.v1.SeenJob
+	(*timestamppb.Timestamp)(nil),     // 36: google.protobuf.Timestamp
+	(*AgentState)(nil),                // 37: corvo.v1.AgentState
+	(*JobArtifact)(nil),               // 38: corvo.v1.JobArtifact
+	(*Flow)(nil),                      // 39: corvo.v1.Flow
+	(*AwaitedStep)(nil),               // 40: corvo.v1.AwaitedStep
+	(*Hold)(nil),                      // 41: corvo.v1.Hold
+	(*JobBatch)(nil),                  // 42: corvo.v1.JobBatch
+	(*Undoing)(nil),                   // 43: corvo.v1.Undoing
+	(*EnqueueRequest)(nil),            // 44: corvo.v1.EnqueueRequest
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
-	34, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
-	34, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
+	36, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
+	36, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
 	1,  // 2: corvo.v1.JobError.kind:type_name -> corvo.v1.FailureKind
 	0,  // 3: corvo.v1.Job.state:type_name -> corvo.v1.JobState
-	34, // 4: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
-	34, // 5: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
-	34, // 6: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
-	34, // 7: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
-	34, // 8: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
-	34, // 9: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
-	34, // 10: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
+	36, // 4: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
+	36, // 5: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
+	36, // 6: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
+	36, // 7: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
+	36, // 8: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
+	36, // 9: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
+	36, // 10: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
 	3,  // 11: corvo.v1.Job.errors:type_name -> corvo.v1.JobError
-	35, // 12: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
-	34, // 13: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
+	37, // 12: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
+	36, // 13: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
 	5,  // 14: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
-	34, // 15: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
-	36, // 16: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
-	37, // 17: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
-	38, // 18: corvo.v1.Job.awaited:type_name -> corvo.v1.AwaitedStep
-	39, // 19: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
-	40, // 20: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
+	36, // 15: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
+	38, // 16: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
+	39, // 17: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
+	40, // 18: corvo.v1.Job.awaited:type_name -> corvo.v1.AwaitedStep
+	41, // 19: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
+	42, // 20: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
 	2,  // 21: corvo.v1.Job.cancel_cause:type_name -> corvo.v1.CancelCause
 	0,  // 22: corvo.v1.Job.ending:type_name -> corvo.v1.JobState
-	41, // 23: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
-	42, // 24: corvo.v1.Job.options:type_name -> corvo.v1.EnqueueRequest
+	43, // 23: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
+	44, // 24: corvo.v1.Job.options:type_name -> corvo.v1.EnqueueRequest
 	4,  // 25: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
 	4,  // 26: corvo.v1.FindJobResponse.job:type_name -> corvo.v1.Job
 	4,  // 27: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
 	0,  // 28: corvo.v1.AwaitJobsRequest.states:type_name -> corvo.v1.JobState
 	4,  // 29: corvo.v1.AwaitJobsResponse.jobs:type_name -> corvo.v1.Job
 	14, // 30: corvo.v1.AwaitJobsResponse.errors:type_name -> corvo.v1.AwaitError
-	33, // 31: corvo.v1.RetryJobRequest.seen:type_name -> corvo.v1.SeenJob
-	33, // 32: corvo.v1.MoveJobRequest.seen:type_name -> corvo.v1.SeenJob
-	33, // 33: corvo.v1.DeleteJobRequest.seen:type_name -> corvo.v1.SeenJob
-	34, // 34: corvo.v1.SeenJob.started_at:type_name -> google.protobuf.Timestamp
-	6,  // 35: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	8,  // 36: corvo.v1.JobService.FindJob:input_type -> corvo.v1.FindJobRequest
-	10, // 37: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	12, // 38: corvo.v1.JobService.AwaitJobs:input_type -> corvo.v1.AwaitJobsRequest
-	15, // 39: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	17, // 40: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	19, // 41: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	21, // 42: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	23, // 43: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	25, // 44: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	29, // 45: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	31, // 46: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	27, // 47: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	7,  // 48: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	9,  // 49: corvo.v1.JobService.FindJob:output_type -> corvo.v1.FindJobResponse
-	11, // 50: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	13, // 51: corvo.v1.JobService.AwaitJobs:output_type -> corvo.v1.AwaitJobsResponse
-	16, // 52: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	18, // 53: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	20, // 54: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	22, // 55: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	24, // 56: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	26, // 57: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	30, // 58: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	32, // 59: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	28, // 60: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	48, // [48:61] is the sub-list for method output_type
-	35, // [35:48] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	35, // 31: corvo.v1.RetryJobRequest.seen:type_name -> corvo.v1.SeenJob
+	35, // 32: corvo.v1.MoveJobRequest.seen:type_name -> corvo.v1.SeenJob
+	35, // 33: corvo.v1.DeleteJobRequest.seen:type_name -> corvo.v1.SeenJob
+	36, // 34: corvo.v1.ChangeJobRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	35, // 35: corvo.v1.ChangeJobRequest.seen:type_name -> corvo.v1.SeenJob
+	0,  // 36: corvo.v1.ChangeJobResponse.state:type_name -> corvo.v1.JobState
+	36, // 37: corvo.v1.SeenJob.started_at:type_name -> google.protobuf.Timestamp
+	6,  // 38: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	8,  // 39: corvo.v1.JobService.FindJob:input_type -> corvo.v1.FindJobRequest
+	10, // 40: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	12, // 41: corvo.v1.JobService.AwaitJobs:input_type -> corvo.v1.AwaitJobsRequest
+	15, // 42: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	17, // 43: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	19, // 44: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	21, // 45: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	23, // 46: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	25, // 47: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	29, // 48: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	31, // 49: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	33, // 50: corvo.v1.JobService.ChangeJob:input_type -> corvo.v1.ChangeJobRequest
+	27, // 51: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	7,  // 52: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	9,  // 53: corvo.v1.JobService.FindJob:output_type -> corvo.v1.FindJobResponse
+	11, // 54: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	13, // 55: corvo.v1.JobService.AwaitJobs:output_type -> corvo.v1.AwaitJobsResponse
+	16, // 56: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	18, // 57: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	20, // 58: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	22, // 59: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	24, // 60: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	26, // 61: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	30, // 62: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	32, // 63: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	34, // 64: corvo.v1.JobService.ChangeJob:output_type -> corvo.v1.ChangeJobResponse
+	28, // 65: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	52, // [52:66] is the sub-list for method output_type
+	38, // [38:52] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }
@@ -3535,13 +3810,14 @@ func file_corvo_v1_job_proto_init() {
 	file_corvo_v1_job_proto_msgTypes[1].OneofWrappers = []any{}
 	file_corvo_v1_job_proto_msgTypes[9].OneofWrappers = []any{}
 	file_corvo_v1_job_proto_msgTypes[30].OneofWrappers = []any{}
+	file_corvo_v1_job_proto_msgTypes[32].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_job_proto_rawDesc), len(file_corvo_v1_job_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   31,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

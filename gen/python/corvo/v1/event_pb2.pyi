@@ -56,6 +56,7 @@ class EventType(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EVENT_TYPE_PARKED: _ClassVar[EventType]
     EVENT_TYPE_BREAKER_TRIPPED: _ClassVar[EventType]
     EVENT_TYPE_BREAKER_RECOVERED: _ClassVar[EventType]
+    EVENT_TYPE_CHANGED: _ClassVar[EventType]
 EVENT_TYPE_UNSPECIFIED: EventType
 EVENT_TYPE_ENQUEUED: EventType
 EVENT_TYPE_STARTED: EventType
@@ -100,6 +101,7 @@ EVENT_TYPE_ROLLING_BACK: EventType
 EVENT_TYPE_PARKED: EventType
 EVENT_TYPE_BREAKER_TRIPPED: EventType
 EVENT_TYPE_BREAKER_RECOVERED: EventType
+EVENT_TYPE_CHANGED: EventType
 
 class ListEventsRequest(_message.Message):
     __slots__ = ("after_seq", "limit", "queues", "job_ids", "types", "worker_id", "newest_first", "before_seq", "min_index")

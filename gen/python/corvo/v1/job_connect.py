@@ -22,7 +22,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 from pyqwest import Client, SyncClient
 
-from .job_pb2 import ApproveJobRequest, ApproveJobResponse, AwaitJobsRequest, AwaitJobsResponse, BulkGetJobsRequest, BulkGetJobsResponse, CancelJobRequest, CancelJobResponse, ChangeJobPriorityRequest, ChangeJobPriorityResponse, DESCRIPTOR, DeleteJobRequest, DeleteJobResponse, FindJobRequest, FindJobResponse, GetJobRequest, GetJobResponse, HoldJobRequest, HoldJobResponse, MoveJobRequest, MoveJobResponse, RejectJobRequest, RejectJobResponse, RequeueJobRequest, RequeueJobResponse, RetryJobRequest, RetryJobResponse
+from .job_pb2 import ApproveJobRequest, ApproveJobResponse, AwaitJobsRequest, AwaitJobsResponse, BulkGetJobsRequest, BulkGetJobsResponse, CancelJobRequest, CancelJobResponse, ChangeJobPriorityRequest, ChangeJobPriorityResponse, ChangeJobRequest, ChangeJobResponse, DESCRIPTOR, DeleteJobRequest, DeleteJobResponse, FindJobRequest, FindJobResponse, GetJobRequest, GetJobResponse, HoldJobRequest, HoldJobResponse, MoveJobRequest, MoveJobResponse, RejectJobRequest, RejectJobResponse, RequeueJobRequest, RequeueJobResponse, RetryJobRequest, RetryJobResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -134,6 +134,14 @@ class JobService(Protocol):
     async def change_job_priority(self, request: ChangeJobPriorityRequest, ctx: RequestContext[ChangeJobPriorityRequest, ChangeJobPriorityResponse], /) -> ChangeJobPriorityResponse:
         """
         Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority level.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def change_job(self, request: ChangeJobRequest, ctx: RequestContext[ChangeJobRequest, ChangeJobResponse], /) -> ChangeJobResponse:
+        """
+        Changes the time, the priority or the payload of a job that has not started. Pass `job_id`, or `idempotency_key`, or
+        `queue` and `unique_key`. All changes take effect together, and the job keeps its ID, keys, tags and flow. The
+        request fails with `WRONG_STATE`, and changes nothing, if a worker has ever fetched the job or it has finished.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -312,6 +320,17 @@ class JobServiceASGIApplication(ConnectASGIApplication[JobService]):
                 ),
                 function=service.change_job_priority,
             ),
+            "/corvo.v1.JobService/ChangeJob": Endpoint.unary(
+                method=MethodInfo(
+                    name="ChangeJob",
+                    service_name="corvo.v1.JobService",
+                    input=ChangeJobRequest,
+                    output=ChangeJobResponse,
+                    idempotency_level=IdempotencyLevel.UNKNOWN,
+                    stream_type=StreamType.UNARY,
+                ),
+                function=service.change_job,
+            ),
             "/corvo.v1.JobService/DeleteJob": Endpoint.unary(
                 method=MethodInfo(
                     name="DeleteJob",
@@ -455,6 +474,14 @@ class JobServiceClient(ConnectClient, service=JobService):
                 service_name="corvo.v1.JobService",
                 input=ChangeJobPriorityRequest,
                 output=ChangeJobPriorityResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            "change_job": MethodInfo(
+                name="ChangeJob",
+                service_name="corvo.v1.JobService",
+                input=ChangeJobRequest,
+                output=ChangeJobResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
@@ -639,6 +666,20 @@ class JobServiceClient(ConnectClient, service=JobService):
             """
             ...
 
+        async def change_job(
+            self,
+            request: ChangeJobRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ChangeJobResponse:
+            """
+            Changes the time, the priority or the payload of a job that has not started. Pass `job_id`, or `idempotency_key`, or
+            `queue` and `unique_key`. All changes take effect together, and the job keeps its ID, keys, tags and flow. The
+            request fails with `WRONG_STATE`, and changes nothing, if a worker has ever fetched the job or it has finished.
+            """
+            ...
+
         async def delete_job(
             self,
             request: DeleteJobRequest,
@@ -748,6 +789,14 @@ class JobServiceSync(Protocol):
     def change_job_priority(self, request: ChangeJobPriorityRequest, ctx: RequestContext[ChangeJobPriorityRequest, ChangeJobPriorityResponse], /) -> ChangeJobPriorityResponse:
         """
         Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority level.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def change_job(self, request: ChangeJobRequest, ctx: RequestContext[ChangeJobRequest, ChangeJobResponse], /) -> ChangeJobResponse:
+        """
+        Changes the time, the priority or the payload of a job that has not started. Pass `job_id`, or `idempotency_key`, or
+        `queue` and `unique_key`. All changes take effect together, and the job keeps its ID, keys, tags and flow. The
+        request fails with `WRONG_STATE`, and changes nothing, if a worker has ever fetched the job or it has finished.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -920,6 +969,17 @@ class JobServiceWSGIApplication(ConnectWSGIApplication[JobServiceSync]):
                 ),
                 function=service.change_job_priority,
             ),
+            "/corvo.v1.JobService/ChangeJob": EndpointSync.unary(
+                method=MethodInfo(
+                    name="ChangeJob",
+                    service_name="corvo.v1.JobService",
+                    input=ChangeJobRequest,
+                    output=ChangeJobResponse,
+                    idempotency_level=IdempotencyLevel.UNKNOWN,
+                    stream_type=StreamType.UNARY,
+                ),
+                function=service.change_job,
+            ),
             "/corvo.v1.JobService/DeleteJob": EndpointSync.unary(
                 method=MethodInfo(
                     name="DeleteJob",
@@ -1063,6 +1123,14 @@ class JobServiceClientSync(ConnectClientSync, service=JobServiceSync):
                 service_name="corvo.v1.JobService",
                 input=ChangeJobPriorityRequest,
                 output=ChangeJobPriorityResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            "change_job": MethodInfo(
+                name="ChangeJob",
+                service_name="corvo.v1.JobService",
+                input=ChangeJobRequest,
+                output=ChangeJobResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
@@ -1244,6 +1312,20 @@ class JobServiceClientSync(ConnectClientSync, service=JobServiceSync):
         ) -> ChangeJobPriorityResponse:
             """
             Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority level.
+            """
+            ...
+
+        def change_job(
+            self,
+            request: ChangeJobRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ChangeJobResponse:
+            """
+            Changes the time, the priority or the payload of a job that has not started. Pass `job_id`, or `idempotency_key`, or
+            `queue` and `unique_key`. All changes take effect together, and the job keeps its ID, keys, tags and flow. The
+            request fails with `WRONG_STATE`, and changes nothing, if a worker has ever fetched the job or it has finished.
             """
             ...
 

@@ -111,7 +111,7 @@ class JobError(_message.Message):
     def __init__(self, id: _Optional[int] = ..., job_id: _Optional[str] = ..., attempt: _Optional[int] = ..., error: _Optional[str] = ..., backtrace: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_id: _Optional[str] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_version: _Optional[str] = ..., kind: _Optional[_Union[FailureKind, str]] = ..., error_type: _Optional[str] = ...) -> None: ...
 
 class Job(_message.Message):
-    __slots__ = ("id", "queue", "state", "payload_json", "priority", "attempt", "max_retries", "retry_backoff", "retry_base_delay_ms", "retry_max_delay_ms", "unique_key", "worker_id", "hostname", "tags_json", "progress_json", "checkpoint_json", "result_json", "lease_expires_at", "scheduled_at", "expire_at", "parent_id", "created_at", "started_at", "completed_at", "failed_at", "errors", "agent", "hold_reason", "fence", "cancelled_at", "revision_note", "revisions", "cost_usd", "releases", "release_reason", "chain_id", "chain_step", "chain_config_json", "waiting_for", "batch_id", "schedule_id", "schedule_slot_at", "callback_url", "creator", "artifacts", "flow", "time_limit_ms", "step_count", "parent_step", "awaited", "holds", "idempotency_key", "callback_of", "result_error", "cancel_cause", "ending", "undo_count", "undone_count", "point_of_no_return", "undoing", "retried_as", "stable_key", "options")
+    __slots__ = ("id", "queue", "state", "payload_json", "priority", "attempt", "max_retries", "retry_backoff", "retry_base_delay_ms", "retry_max_delay_ms", "unique_key", "worker_id", "hostname", "tags_json", "progress_json", "checkpoint_json", "result_json", "lease_expires_at", "scheduled_at", "expire_at", "parent_id", "created_at", "started_at", "completed_at", "failed_at", "errors", "agent", "hold_reason", "fence", "cancelled_at", "revision_note", "revisions", "cost_usd", "releases", "release_reason", "chain_id", "chain_step", "chain_config_json", "waiting_for", "batch_id", "schedule_id", "schedule_slot_at", "callback_url", "creator", "artifacts", "flow", "time_limit_ms", "step_count", "parent_step", "awaited", "holds", "idempotency_key", "callback_of", "result_error", "cancel_cause", "ending", "undo_count", "undone_count", "point_of_no_return", "undoing", "retried_as", "stable_key", "options", "changed_index")
     ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -175,6 +175,7 @@ class Job(_message.Message):
     RETRIED_AS_FIELD_NUMBER: _ClassVar[int]
     STABLE_KEY_FIELD_NUMBER: _ClassVar[int]
     OPTIONS_FIELD_NUMBER: _ClassVar[int]
+    CHANGED_INDEX_FIELD_NUMBER: _ClassVar[int]
     id: str
     queue: str
     state: JobState
@@ -238,7 +239,8 @@ class Job(_message.Message):
     retried_as: str
     stable_key: str
     options: _worker_pb2.EnqueueRequest
-    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., unique_key: _Optional[str] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., tags_json: _Optional[str] = ..., progress_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., result_json: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., parent_id: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[_Iterable[_Union[JobError, _Mapping]]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., hold_reason: _Optional[str] = ..., fence: _Optional[int] = ..., cancelled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., revision_note: _Optional[str] = ..., revisions: _Optional[int] = ..., cost_usd: _Optional[float] = ..., releases: _Optional[int] = ..., release_reason: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., waiting_for: _Optional[_Iterable[_Union[JobDependency, _Mapping]]] = ..., batch_id: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[_worker_pb2.JobArtifact, _Mapping]]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., step_count: _Optional[int] = ..., parent_step: _Optional[str] = ..., awaited: _Optional[_Union[_queue_pb2.AwaitedStep, _Mapping]] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., idempotency_key: _Optional[str] = ..., callback_of: _Optional[_Union[_worker_pb2.JobBatch, _Mapping]] = ..., result_error: _Optional[str] = ..., cancel_cause: _Optional[_Union[CancelCause, str]] = ..., ending: _Optional[_Union[JobState, str]] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[str] = ..., undoing: _Optional[_Union[_worker_pb2.Undoing, _Mapping]] = ..., retried_as: _Optional[str] = ..., stable_key: _Optional[str] = ..., options: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ...) -> None: ...
+    changed_index: int
+    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., unique_key: _Optional[str] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., tags_json: _Optional[str] = ..., progress_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., result_json: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., parent_id: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[_Iterable[_Union[JobError, _Mapping]]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., hold_reason: _Optional[str] = ..., fence: _Optional[int] = ..., cancelled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., revision_note: _Optional[str] = ..., revisions: _Optional[int] = ..., cost_usd: _Optional[float] = ..., releases: _Optional[int] = ..., release_reason: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., waiting_for: _Optional[_Iterable[_Union[JobDependency, _Mapping]]] = ..., batch_id: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[_worker_pb2.JobArtifact, _Mapping]]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., step_count: _Optional[int] = ..., parent_step: _Optional[str] = ..., awaited: _Optional[_Union[_queue_pb2.AwaitedStep, _Mapping]] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., idempotency_key: _Optional[str] = ..., callback_of: _Optional[_Union[_worker_pb2.JobBatch, _Mapping]] = ..., result_error: _Optional[str] = ..., cancel_cause: _Optional[_Union[CancelCause, str]] = ..., ending: _Optional[_Union[JobState, str]] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[str] = ..., undoing: _Optional[_Union[_worker_pb2.Undoing, _Mapping]] = ..., retried_as: _Optional[str] = ..., stable_key: _Optional[str] = ..., options: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., changed_index: _Optional[int] = ...) -> None: ...
 
 class JobDependency(_message.Message):
     __slots__ = ("job_id", "state", "met", "reason")
@@ -544,8 +546,48 @@ class ChangeJobPriorityResponse(_message.Message):
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
+class ChangeJobRequest(_message.Message):
+    __slots__ = ("job_id", "idempotency_key", "queue", "unique_key", "scheduled_at", "delay_ms", "priority", "payload_json", "request_id", "note", "validate_only", "seen")
+    JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    IDEMPOTENCY_KEY_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    UNIQUE_KEY_FIELD_NUMBER: _ClassVar[int]
+    SCHEDULED_AT_FIELD_NUMBER: _ClassVar[int]
+    DELAY_MS_FIELD_NUMBER: _ClassVar[int]
+    PRIORITY_FIELD_NUMBER: _ClassVar[int]
+    PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    SEEN_FIELD_NUMBER: _ClassVar[int]
+    job_id: str
+    idempotency_key: str
+    queue: str
+    unique_key: str
+    scheduled_at: _timestamp_pb2.Timestamp
+    delay_ms: int
+    priority: str
+    payload_json: str
+    request_id: str
+    note: str
+    validate_only: bool
+    seen: SeenJob
+    def __init__(self, job_id: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., queue: _Optional[str] = ..., unique_key: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., delay_ms: _Optional[int] = ..., priority: _Optional[str] = ..., payload_json: _Optional[str] = ..., request_id: _Optional[str] = ..., note: _Optional[str] = ..., validate_only: _Optional[bool] = ..., seen: _Optional[_Union[SeenJob, _Mapping]] = ...) -> None: ...
+
+class ChangeJobResponse(_message.Message):
+    __slots__ = ("job_id", "queue", "state", "decision")
+    JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    DECISION_FIELD_NUMBER: _ClassVar[int]
+    job_id: str
+    queue: str
+    state: JobState
+    decision: str
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., decision: _Optional[str] = ...) -> None: ...
+
 class SeenJob(_message.Message):
-    __slots__ = ("id", "state", "queue", "attempt", "started_at", "hold_id", "undone_count")
+    __slots__ = ("id", "state", "queue", "attempt", "started_at", "hold_id", "undone_count", "changed_index")
     ID_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
@@ -553,6 +595,7 @@ class SeenJob(_message.Message):
     STARTED_AT_FIELD_NUMBER: _ClassVar[int]
     HOLD_ID_FIELD_NUMBER: _ClassVar[int]
     UNDONE_COUNT_FIELD_NUMBER: _ClassVar[int]
+    CHANGED_INDEX_FIELD_NUMBER: _ClassVar[int]
     id: str
     state: str
     queue: str
@@ -560,4 +603,5 @@ class SeenJob(_message.Message):
     started_at: _timestamp_pb2.Timestamp
     hold_id: str
     undone_count: int
-    def __init__(self, id: _Optional[str] = ..., state: _Optional[str] = ..., queue: _Optional[str] = ..., attempt: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., hold_id: _Optional[str] = ..., undone_count: _Optional[int] = ...) -> None: ...
+    changed_index: int
+    def __init__(self, id: _Optional[str] = ..., state: _Optional[str] = ..., queue: _Optional[str] = ..., attempt: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., hold_id: _Optional[str] = ..., undone_count: _Optional[int] = ..., changed_index: _Optional[int] = ...) -> None: ...

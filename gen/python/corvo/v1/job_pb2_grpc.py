@@ -97,6 +97,11 @@ class JobServiceStub:
                 request_serializer=corvo_dot_v1_dot_job__pb2.ChangeJobPriorityRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_job__pb2.ChangeJobPriorityResponse.FromString,
                 _registered_method=True)
+        self.ChangeJob = channel.unary_unary(
+                '/corvo.v1.JobService/ChangeJob',
+                request_serializer=corvo_dot_v1_dot_job__pb2.ChangeJobRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_job__pb2.ChangeJobResponse.FromString,
+                _registered_method=True)
         self.DeleteJob = channel.unary_unary(
                 '/corvo.v1.JobService/DeleteJob',
                 request_serializer=corvo_dot_v1_dot_job__pb2.DeleteJobRequest.SerializeToString,
@@ -215,6 +220,15 @@ class JobServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ChangeJob(self, request, context):
+        """Changes the time, the priority or the payload of a job that has not started. Pass `job_id`, or `idempotency_key`, or
+        `queue` and `unique_key`. All changes take effect together, and the job keeps its ID, keys, tags and flow. The
+        request fails with `WRONG_STATE`, and changes nothing, if a worker has ever fetched the job or it has finished.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def DeleteJob(self, request, context):
         """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
         `--erase-within`, which is one hour by default.
@@ -285,6 +299,11 @@ def add_JobServiceServicer_to_server(servicer, server):
                     servicer.ChangeJobPriority,
                     request_deserializer=corvo_dot_v1_dot_job__pb2.ChangeJobPriorityRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_job__pb2.ChangeJobPriorityResponse.SerializeToString,
+            ),
+            'ChangeJob': grpc.unary_unary_rpc_method_handler(
+                    servicer.ChangeJob,
+                    request_deserializer=corvo_dot_v1_dot_job__pb2.ChangeJobRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_job__pb2.ChangeJobResponse.SerializeToString,
             ),
             'DeleteJob': grpc.unary_unary_rpc_method_handler(
                     servicer.DeleteJob,
@@ -619,6 +638,33 @@ class JobService:
             '/corvo.v1.JobService/ChangeJobPriority',
             corvo_dot_v1_dot_job__pb2.ChangeJobPriorityRequest.SerializeToString,
             corvo_dot_v1_dot_job__pb2.ChangeJobPriorityResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ChangeJob(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.JobService/ChangeJob',
+            corvo_dot_v1_dot_job__pb2.ChangeJobRequest.SerializeToString,
+            corvo_dot_v1_dot_job__pb2.ChangeJobResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -132,6 +132,7 @@ export enum Verb {
   REGROUP_ERRORS = 133,
   PROBE_LIMIT_KEY = 140,
   RESET_LIMIT_KEY = 141,
+  CHANGE_JOB = 158,
 }
 
 /** The methods that have the `command` option. */
@@ -180,6 +181,7 @@ export const commandTable = [
   { verb: Verb.MOVE, method: JobService.method.moveJob, addsJobs: false, mayNeedArchive: true },
   { verb: Verb.REQUEUE, method: JobService.method.requeueJob, addsJobs: false, mayNeedArchive: true },
   { verb: Verb.CHANGE_PRIORITY, method: JobService.method.changeJobPriority, addsJobs: false, mayNeedArchive: true },
+  { verb: Verb.CHANGE_JOB, method: JobService.method.changeJob, addsJobs: false, mayNeedArchive: true },
   { verb: Verb.DELETE, method: JobService.method.deleteJob, addsJobs: false, mayNeedArchive: true },
   { verb: Verb.CREATE_BATCH, method: BatchService.method.createBatch, addsJobs: true, mayNeedArchive: false },
   { verb: Verb.SEAL_BATCH, method: BatchService.method.sealBatch, addsJobs: false, mayNeedArchive: false },

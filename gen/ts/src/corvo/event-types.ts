@@ -44,7 +44,8 @@ export const eventTypes = [
   "rolling_back",
   "parked",
   "breaker_tripped",
-  "breaker_recovered"
+  "breaker_recovered",
+  "changed"
 ] as const;
 
 /** The position of each type in `eventTypes`. The engine stores these numbers. */
@@ -92,4 +93,5 @@ export const EventType = {
   parked: 40,
   breakerTripped: 41,
   breakerRecovered: 42,
+  changed: 43,
 } as const;

@@ -446,6 +446,17 @@ export const ChangeJobPriorityRequestRules = /*@__PURE__*/ (() => ({
   requestId: { ...noRules, maxLength: 128 },
 }))();
 
+export const ChangeJobRequestRules = /*@__PURE__*/ (() => ({
+  idempotencyKey: { ...noRules, maxLength: 255 },
+  queue: { ...noRules, maxLength: 255 },
+  uniqueKey: { ...noRules, maxLength: 255 },
+  delayMs: { ...noRules, min: 0, max: 31622400000 },
+  priority: { ...noRules, words: ["critical","high","normal","low","3","4","5","6","7","8","9"] },
+  payloadJson: { ...noRules, payload: true, jsonText: true },
+  requestId: { ...noRules, maxLength: 128 },
+  note: { ...noRules, maxLength: 4096, names: 1 },
+}))();
+
 export const DeleteJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   requestId: { ...noRules, maxLength: 128 },

@@ -80,6 +80,7 @@ export interface Responses {
   moveJob: MoveJobResponse;
   requeueJob: RequeueJobResponse;
   changeJobPriority: ChangeJobPriorityResponse;
+  changeJob: ChangeJobResponse;
   deleteJob: DeleteJobResponse;
   searchJobs: SearchJobsResponse;
   countJobs: CountJobsResponse;
@@ -727,6 +728,7 @@ export interface Job {
   retried_as?: string;
   stable_key?: string;
   options?: EnqueueRequest;
+  changed_index?: number;
 }
 
 export interface BulkGetJobsResponse {
@@ -771,6 +773,12 @@ export interface RequeueJobResponse {
 
 export interface ChangeJobPriorityResponse {
   status: string;
+}
+
+export interface ChangeJobResponse {
+  job_id: string;
+  queue: string;
+  state: string;
 }
 
 export interface DeleteJobResponse {

@@ -107,7 +107,7 @@ const jobGroup: CommandGroup = {
   summary: "add, inspect and change jobs",
   subcommands: [
     ...under("Add and inspect jobs", [enqueue, listJobs, search, declared("job show"), explain, logs, wait]),
-    ...under("Change jobs", [retry, declared("job cancel"), move, deleteJobs, bulk, undelete]),
+    ...under("Change jobs", [retry, declared("job cancel"), declared("job change"), move, deleteJobs, bulk, undelete]),
     ...under("Free disk space and memory", [purge, declared("job forget-keys")]),
     ...under("Approvals", [held, declared("job hold"), declared("job approve"), reject]),
     ...under("Workflows", [steps, waitingSteps, signal, declared("job delete-signals"), children, dependencies]),

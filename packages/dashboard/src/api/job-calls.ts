@@ -1,4 +1,5 @@
 // The API calls that change one job. Each one says what the user saw, and fails if the job has changed since then.
+import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type Call, call } from "./call.js";
 import { corvo, flag, ifStateFlags, quoted } from "./shell.js";
@@ -9,16 +10,16 @@ const stateName = (state: JobState): string => JobState[state].toLowerCase();
 
 /** A job as a page or a list has shown it. */
 export type ShownJob = Pick<Job, "id" | "state"> &
-  Partial<Pick<Job, "queue" | "attempt" | "startedAt" | "holds" | "undoneCount" | "stepCount">>;
+  Partial<Pick<Job, "queue" | "attempt" | "startedAt" | "holds" | "undoneCount" | "stepCount" | "changedIndex">>;
 
-type Seen = Pick<ShownJob, "id" | "queue" | "attempt" | "startedAt" | "undoneCount"> & {
+type Seen = Pick<ShownJob, "id" | "queue" | "attempt" | "startedAt" | "undoneCount" | "changedIndex"> & {
   state: string;
   holdId?: string;
 };
 
 /** Returns the facts by which the server notices that someone else has acted first, or that the job has run again. */
-export function seenOf({ id, state, queue, attempt, startedAt, holds, undoneCount }: ShownJob): Seen {
-  return { id, state: stateName(state), queue, attempt, startedAt, holdId: holds?.[0]?.id, undoneCount };
+export function seenOf({ id, state, queue, attempt, startedAt, holds, undoneCount, changedIndex }: ShownJob): Seen {
+  return { id, state: stateName(state), queue, attempt, startedAt, holdId: holds?.[0]?.id, undoneCount, changedIndex };
 }
 
 const notRunning: readonly string[] = ["pending", "scheduled", "retrying"];
@@ -85,6 +86,24 @@ export function revise(jobId: string, holdId: string, note: string) {
 /** A move leaves the job's state as it is, so only another move gets in its way. */
 export const move = ({ id, queue: from }: ShownJob, queue: string) =>
   call(method.moveJob, { jobId: id, queue, seen: { queue: from } }, corvo("job", "move", id, queue || "QUEUE"));
+/** `runAt` is a time in RFC 3339, or `now`. The job may have become due since it was shown, but must not have been changed. */
+export function change(
+  { id, changedIndex }: Job,
+  changes: { runAt?: string; priority?: string; payloadJson?: string },
+) {
+  const { runAt, priority, payloadJson } = changes;
+  const time = runAt === "now" ? { delayMs: 0n } : runAt && { scheduledAt: timestampFromDate(new Date(runAt)) };
+  const timeFlag = runAt === "now" ? flag("delay", "0s") : flag("scheduled-at", runAt);
+  const command = corvo(
+    "job",
+    "change",
+    id,
+    ...timeFlag,
+    ...flag("priority", priority),
+    ...flag("payload", payloadJson),
+  );
+  return call(method.changeJob, { jobId: id, ...time, priority, payloadJson, seen: { changedIndex } }, command);
+}
 export function remove(job: ShownJob, force = false) {
   const seen = seenOf(job);
   const command = corvo("job", "delete", job.id, ...flag("if-state", seen.state), ...flag("force", force));

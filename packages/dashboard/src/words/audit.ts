@@ -43,6 +43,7 @@ const phrases: readonly (readonly [rpc: string, route: string, text: string])[] 
   ["DrainNode", "POST cluster/nodes/*/drain", "Drain node"],
   ["UndrainNode", "DELETE cluster/nodes/*/drain", "Stop draining node"],
   ["AdvanceClock", "POST dev/clock", "Advance clock"],
+  ["ChangeJob", "POST jobs/change", "Change job"],
   ["ChangeJobPriority", "POST jobs/*/priority", "Change job priority"],
   ["CreateJobToken", "POST jobs/*/tokens", "Create job token"],
   ["SignalJob", "POST signals", "Send signal"],

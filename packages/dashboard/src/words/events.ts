@@ -57,7 +57,11 @@ export function eventWords({ type, attempt, workerId, actor, reason, dataJson }:
     : word;
   const { hold_id, kind } = (holdEvents.includes(type) && objectOf(dataJson)) || {};
   const resultError = type === "completed" && objectOf(dataJson)?.result_error;
+  const changes = (type === "changed" && objectOf(dataJson)) || {};
   const detail = [
+    changes.scheduled_at && "new time",
+    changes.priority && `priority ${changes.priority}`,
+    changes.payload_replaced && "new payload",
     resultError && `result not stored: ${resultError}`,
     hold_id && `${String(kind).replaceAll("_", " ")} hold`,
     workerId && `on ${workerId}`,

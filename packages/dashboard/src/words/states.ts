@@ -32,3 +32,8 @@ export const isFinished = (state: JobState): boolean =>
 
 /** The names of the priorities, by their numbers in the API. */
 export const priorityNames: Readonly<Record<number, string>> = { 0: "critical", 1: "high", 2: "normal" };
+/** Priorities below normal have a digit for a name. */
+export const priorityName = (priority: number): string => priorityNames[priority] ?? String(priority);
+/** Returns the priorities that a form offers, among which is the one that it starts with. */
+export const priorityChoices = (first: string): { value: string; label: string }[] =>
+  [...new Set(["normal", "high", "critical", "low", first])].map((name) => ({ value: name, label: name }));

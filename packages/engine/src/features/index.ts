@@ -17,6 +17,7 @@ import { documents } from "./documents/index.js";
 import { errorGroups } from "./error-groups/index.js";
 import { flowControl } from "./flow-control/index.js";
 import { handBacks } from "./hand-backs/index.js";
+import { jobChanges } from "./job-changes/index.js";
 import { output } from "./output/index.js";
 import { queueLimits } from "./queue-limits/index.js";
 import { queuePatterns } from "./queue-patterns/index.js";
@@ -62,6 +63,7 @@ export const features = [
   output,
   quotes,
   undelete,
+  jobChanges,
 ] as const;
 
 /** The commands after which a waiting fetch may have to be stopped, because its key is revoked or its worker is told to be quiet. */

@@ -31,7 +31,8 @@ function changeSince(seen: SeenJob, job: QueriedJob): string | undefined {
   const hasOtherStart = seen.startedAt !== undefined && timestampMs(seen.startedAt) !== job.startedMs;
   if (hasOtherStart || (seen.attempt ?? job.attempt) !== job.attempt) return "it has run again in the meantime";
   if (seen.holdId !== "" && seen.holdId !== job.holds[0]?.id) return "it has another hold";
-  const { undoneCount } = job.document;
+  const { undoneCount, changedIndex } = job.document;
+  if (Number(seen.changedIndex ?? changedIndex) !== changedIndex) return "someone has changed it in the meantime";
   if ((seen.undoneCount ?? undoneCount) !== undoneCount) return "its rollback has gone on";
   return undefined;
 }

@@ -234,8 +234,10 @@ export function priorityOf(r: Pick<EnqueueRequestReader, "buf" | "priorityStart"
   return rangeIs(buf, start, end, "high") ? 1 : 2;
 }
 
+type TimeFields = Pick<EnqueueRequestReader, "buf" | "hasScheduledAt" | `scheduledAt${"Start" | "End"}` | "delayMs">;
+
 /** Returns when a new job becomes due, or 0 if it can run immediately. */
-export function dueOf(r: EnqueueRequestReader, createdMs: number): number {
+export function dueOf(r: TimeFields, createdMs: number): number {
   if (r.hasScheduledAt) return timeOf(r.buf, r.scheduledAtStart, r.scheduledAtEnd);
   return r.delayMs > 0 ? createdMs + Math.min(r.delayMs, limits.delayMsMax) : 0;
 }

@@ -1,8 +1,8 @@
 // The only way into and out of the state `held`. An unfinished job is held exactly while it has at least one hold. Holds
 // are stored in the job's document, so they move with the job and stay with it in the archive.
 //
-// A hold never changes. When a job is revised, or runs again after it has finished, its holds get new IDs, so that a
-// decision about the earlier ones is out of date.
+// A hold never changes. When a job is revised or changed, or runs again after it has finished, its holds get new IDs, so
+// that a decision about the earlier ones is out of date.
 
 import { create } from "@bufbuild/protobuf";
 import type { JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
@@ -46,6 +46,11 @@ export function isQuestion({ kind }: NewHold): boolean {
 /** Reports whether a job is held for any reason other than a question of its own. */
 export function isHeldForReview(s: State, row: number): boolean {
   return !holdsOf(s, row).every(isQuestion);
+}
+
+/** Only a reviewer may replace the payload of such a job, because one may have approved it. */
+export function wasEverHeld(s: State, row: number): boolean {
+  return s.job(row).document.holdsTotal > 0;
 }
 
 export function mayCancel(s: State, row: number): boolean {

@@ -10,7 +10,6 @@ import {
   RetryJobResponseTag,
 } from "@corvo/gen/corvo/v1/job_fast.js";
 import { CancelCause, SeenJobSchema } from "@corvo/gen/corvo/v1/job_pb.js";
-import { EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus, runDeferred, staleLookup } from "../core/command.js";
@@ -18,7 +17,7 @@ import { updateFacts } from "../core/document.js";
 import { rawCommand } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
-import { countJobMemory, replaceRequest } from "../core/memory.js";
+import { countJobMemory } from "../core/memory.js";
 import { attachRecords, detachRecords } from "../core/owned-records.js";
 import {
   createQueue,
@@ -31,7 +30,7 @@ import {
   tenantOfQueue,
 } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { decode, putJobIdField, replaceField } from "../core/tables/bytes.js";
+import { decode, putJobIdField } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
@@ -40,7 +39,7 @@ import { referencesOfJob } from "../core/values.js";
 import { mayAskToCancel, requestCancellation } from "./cancellation.js";
 import { seenRefusal } from "./changed-jobs.js";
 import { damagedJobRefusal, deleteLostJob } from "./damaged-jobs.js";
-import { expiryOf, priorityName, priorityOf } from "./enqueue.js";
+import { priorityOf } from "./enqueue.js";
 import { addTombstone, announceEnd, freeJob } from "./finish.js";
 import {
   archivedJob,
@@ -57,6 +56,7 @@ import { queryFinishedJob, queryLiveJob } from "./queried-job.js";
 import { countRun } from "./statistics.js";
 import { revokeLease } from "./stopping.js";
 import { endSuspension } from "./suspension.js";
+import { reprioritize, restartExpiry } from "./waiting-jobs.js";
 import { needsForce } from "./workflow-jobs.js";
 
 export const jobCommands = [
@@ -134,7 +134,7 @@ function bringForward(s: State, row: number): Queue {
   const queue = leave(s, row);
   if (jobs.state(row) === JobState.active) countRun(s, row, queue);
   endSuspension(s, row);
-  if (jobs.expireMs(row) > 0) jobs.setExpireMs(row, expiryOf(s.job(row).request, s.logTimeMs));
+  restartExpiry(s, row, s.logTimeMs);
   assign(s, row, 0);
   enter(s, row, queue, JobState.pending);
   return queue;
@@ -254,7 +254,7 @@ function move(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
-/** Changes the priority of a pending or scheduled job. A pending job goes behind the other jobs of its new priority. */
+/** Unlike `ChangeJob`, this also changes the priority of a job that has started and is waiting again. */
 function changePriority(s: State, c: Command): Refusal | undefined {
   const r = c.read(new ChangeJobPriorityRequestReader());
   if (!r.hasPriority) return refuse("REQUIRED", "priority is required", { field: "priority" });
@@ -268,13 +268,7 @@ function changePriority(s: State, c: Command): Refusal | undefined {
       `Job "${job.id}" is ${jobStateNames[state]}. You can only change the priority of a pending or scheduled job.`,
     );
   }
-  const queue = leave(s, row);
-  s.jobs.setPriority(row, priority);
-  // The stored request changes too, so that the archive and later retries get the new priority.
-  replaceRequest(s, row, replaceField(s.job(row).requestBytes, EnqueueRequestTag.priority, priorityName(priority)));
-  enter(s, row, queue, state);
-  s.hash.mix(Hashed.priority, s.jobs.seq(row), priority);
-  s.emitJobEvent(EventType.priorityChanged, row, queue);
+  reprioritize(s, row, priority);
   if (s.needsResponse) respondWithStatus(s.out, "changed");
   return undefined;
 }

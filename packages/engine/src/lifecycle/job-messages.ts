@@ -77,6 +77,7 @@ function fieldsOf(job: QueriedJob): JobFields {
     holdReason: (job.state === JobState.held && holds[0]?.reason) || "",
     revisionNote: document.revisionNoteText,
     revisions: document.revisions,
+    changedIndex: BigInt(document.changedIndex),
 
     stepCount: job.stepCount,
     parentStep: document.parentStepText,

@@ -7,7 +7,13 @@ import { eventTypes } from "@corvo/gen/corvo/event-types.js";
 import { SetApprovalPolicyRequestSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { CreateBatchRequestSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { SetBudgetRequestSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
-import { CancelJobRequestSchema, RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import {
+  CancelJobRequestSchema,
+  type ChangeJobRequest,
+  ChangeJobRequestSchema,
+  RejectJobRequestSchema,
+  RetryJobRequestSchema,
+} from "@corvo/gen/corvo/v1/job_pb.js";
 import { PutLimitRequestSchema, SetLimitKeyRequestSchema } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { AppendOutputRequestSchema } from "@corvo/gen/corvo/v1/output_pb.js";
 import {
@@ -68,6 +74,7 @@ const messageRules = new Map([
   rule(CancelJobRequestSchema, ({ force, undoAnyway }) =>
     force && undoAnyway ? conflict("undo_anyway", "force") : undefined,
   ),
+  rule(ChangeJobRequestSchema, (request) => changedJobViolation(request) ?? changeViolation(request)),
   rule(RejectJobRequestSchema, ({ revise, payloadJson, checkpointJson }) => {
     const changes = { payload_json: payloadJson, checkpoint_json: checkpointJson };
     const field = Object.entries(changes).find(([, value]) => value)?.[0];
@@ -141,6 +148,24 @@ const messageRules = new Map([
     return undefined;
   }),
 ]);
+
+/** A change names its job in exactly one way. */
+function changedJobViolation({ jobId, idempotencyKey, queue, uniqueKey }: ChangeJobRequest): Violation | undefined {
+  const names = { job_id: jobId, idempotency_key: idempotencyKey, unique_key: uniqueKey };
+  const [first, second] = Object.entries(names).flatMap(([field, value]) => (value === "" ? [] : field));
+  if (first === undefined)
+    return violation("REQUIRED", "job_id", 'Set "job_id", or "idempotency_key", or both "queue" and "unique_key".');
+  if (second !== undefined) return conflict(second, first);
+  if (uniqueKey && !queue) return aboutField("REQUIRED", "queue", 'is required when you set "unique_key".');
+  const rule = 'only says where to look for "unique_key". To give a job another queue, move it.';
+  return queue && !uniqueKey ? aboutField("INVALID_VALUE", "queue", rule) : undefined;
+}
+
+function changeViolation({ scheduledAt, delayMs, priority, payloadJson }: ChangeJobRequest): Violation | undefined {
+  if (scheduledAt !== undefined && delayMs !== undefined) return conflict("delay_ms", "scheduled_at");
+  if ((scheduledAt ?? delayMs) !== undefined || priority || payloadJson) return undefined;
+  return violation("REQUIRED", "scheduled_at", "Nothing would change. Set a new time, delay, priority or payload.");
+}
 
 function rateViolation({ rate, periodMs, burst }: { rate?: number; periodMs: bigint; burst: number }) {
   if (rate !== 0 || (periodMs === 0n && burst === 0)) return undefined;

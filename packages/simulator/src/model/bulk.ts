@@ -38,13 +38,13 @@ export function bulk(state: State, command: BulkCommand, run: Run): Outcome {
   return { kind: "bulk", outcomes };
 }
 
-/** Reports whether a job has been moved, has left its state, started or finished since it was selected. */
+/** Reports whether a job has been moved or edited, has left its state, started or finished since it was selected. */
 function hasChanged(state: State, { selected, jobIds }: BulkCommand, i: number): boolean {
   const job = state.jobs.get(jobIds[i]);
   if (selected === undefined || job === undefined) return false;
   if ((job.movedIndex ?? 0) > selected.index) return true;
   if (selected.states[i] === "any") return false;
-  if (job.state !== selected.states[i]) return true;
+  if (job.state !== selected.states[i] || (job.changedIndex ?? 0) > selected.index) return true;
   return ended(job) ? (job.endedIndex ?? 0) > selected.index : job.fence > selected.fence;
 }
 

@@ -19,7 +19,7 @@ export const isBudgetHold = ({ kind }: Hold): boolean => ["budget", "job_budget"
 export const needsDecision = ({ kind }: Hold): boolean =>
   ["operator", "handler", "policy", "max_iterations", "max_cost", "rejected"].includes(kind);
 
-function newHoldId(state: State, job: Job): string {
+export function newHoldId(state: State, job: Job): string {
   const id = `hold_${state.nowMs.toString(36)}_${job.seq.toString(36)}_${(job.holdIds.length + 1).toString(36)}`;
   job.holdIds.push(id);
   return id;

@@ -5,6 +5,7 @@ import { setDepthLimit } from "./admit.js";
 import { agentCommands } from "./agent.js";
 import { budgetCommands, budgetRecord, isRejected } from "./budgets.js";
 import { bulk, bulkTaskRecord, cancelBulkTask, isTemporary, serialOfTask, startBulkTask } from "./bulk.js";
+import { changeJob } from "./changes.js";
 import type {
   BatchRecord,
   BudgetRecord,
@@ -53,6 +54,7 @@ const handlers: Handlers = {
   ...scheduleCommands,
   ...limitCommands,
   ...groupCommands,
+  changeJob,
   createBatch,
   sealBatch,
   setDepthLimit,

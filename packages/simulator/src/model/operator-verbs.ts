@@ -163,11 +163,15 @@ function changePriority(state: State, command: CommandOf<"changePriority">): Out
   if (!job) return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
   if (job.state !== "pending" && job.state !== "scheduled")
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
+  reprioritize(state, job, command.priority);
+  return { kind: "done", status: "changed" };
+}
+
+export function reprioritize(state: State, job: Job, priority: string): void {
   state.leaveLine(job);
-  job.priority = priorityOf(command.priority);
+  job.priority = priorityOf(priority);
   job.priorityText = ["critical", "high", "normal"][job.priority] ?? `${job.priority}`;
   if (job.state === "pending") state.makePending(job);
-  return { kind: "done", status: "changed" };
 }
 
 /** Moves a job to another queue without changing its state. A pending job goes to the end of the line. */

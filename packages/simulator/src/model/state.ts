@@ -128,6 +128,8 @@ export interface Job {
   endedIndex?: number;
   /** The log index at which the job was last moved. */
   movedIndex?: number;
+  /** The log index at which its time, priority or payload was last changed. */
+  changedIndex?: number;
   archivedTotals?: Totals;
   /** Whether a person approved the job although a budget held it. That lasts until the end of its next lease. */
   overruled: boolean;

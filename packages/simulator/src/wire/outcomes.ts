@@ -39,6 +39,7 @@ const bulkOutcomes = ["done", "not_found", "wrong_state", "refused", "again"] as
 const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
   enqueue: enqueued,
   replay: enqueued,
+  changeJob: ({ jobId, state }) => ({ kind: "done", status: state, fields: { jobId } }),
   enqueueBatch: ({ jobIds, outcomes, batchId, logIndex }) => {
     return {
       kind: "enqueuedBatch",

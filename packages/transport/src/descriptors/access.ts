@@ -197,6 +197,7 @@ const actions = new Set([
   "replay",
   "requeue",
   "priority",
+  "change",
   "commit",
   "enqueue",
   "configure",

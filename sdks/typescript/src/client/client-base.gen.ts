@@ -12,10 +12,12 @@ import * as storagePb from "@corvo/gen/corvo/v1/storage_pb.js";
 import * as workerPb from "@corvo/gen/corvo/v1/worker_pb.js";
 import * as convert from "../gen/conversions.js";
 import { create } from "@bufbuild/protobuf";
+import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { type CallOptions, type ChangeOptions, callOptionNames, changeOptionNames } from "../core/calls.js";
+import { jsonText } from "../core/json.js";
 import { checkOptions } from "../core/option-names.js";
-import type { Priority, CancelStatus, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, ServerInfo, JobInfo, RetryJobResult, EventPage, JobToken, QueueGroups, Demand, PreviewRetryResult, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, JobKey, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, DeleteJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions } from "../gen/types.gen.js";
-import { decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeServerInfo, decodeJobInfo, decodeRetryJobResult, decodeEventPage, decodeJobToken, decodeQueueGroups, decodeDemand, decodePreviewRetryResult } from "../gen/converters.gen.js";
+import type { Priority, CancelStatus, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, ServerInfo, JobInfo, RetryJobResult, ChangedJob, EventPage, JobToken, QueueGroups, Demand, PreviewRetryResult, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, JobKey, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, JobChange, DeleteJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions } from "../gen/types.gen.js";
+import { decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeServerInfo, decodeJobInfo, decodeRetryJobResult, decodeChangedJob, decodeEventPage, decodeJobToken, decodeQueueGroups, decodeDemand, decodePreviewRetryResult } from "../gen/converters.gen.js";
 import { Agents, Limits, Webhooks } from "../gen/calls.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
@@ -558,6 +560,29 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
+   * Changes the time, the priority or the payload of a job that has not started. Pass `jobId`, or
+   * `idempotencyKey`, or `queue` and `uniqueKey`. All changes take effect together, and the job keeps its ID,
+   * keys, tags and flow. The request fails with `WRONG_STATE`, and changes nothing, if a worker has ever fetched
+   * the job or it has finished.
+   */
+  async changeJob(options: JobChange = {}): Promise<ChangedJob> {
+    checkOptions("changeJob", options, { ...changeOptionNames, jobId: true, idempotencyKey: true, queue: true, uniqueKey: true, scheduledAt: true, delayMs: true, priority: true, payload: true, note: true });
+    const request = {
+      jobId: options.jobId === undefined ? undefined : convert.checkedType("jobId", options.jobId, "string"),
+      idempotencyKey: options.idempotencyKey === undefined ? undefined : convert.checkedType("idempotencyKey", options.idempotencyKey, "string"),
+      queue: options.queue === undefined ? undefined : convert.checkedType("queue", options.queue, "string"),
+      uniqueKey: options.uniqueKey === undefined ? undefined : convert.checkedType("uniqueKey", options.uniqueKey, "string"),
+      scheduledAt: options.scheduledAt === undefined ? undefined : timestampFromDate(convert.validDate("scheduledAt", options.scheduledAt)),
+      delayMs: options.delayMs === undefined ? undefined : BigInt(convert.checkedInteger("delayMs", options.delayMs, 0, 31622400000)),
+      priority: options.priority === undefined ? undefined : convert.checkedWord("priority", options.priority, ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"]),
+      payloadJson: options.payload === undefined ? undefined : jsonText(options.payload, "payload"),
+      note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).changeJob({ ...request, requestId }, call));
+    return decodeChangedJob(response);
+  }
+
+  /**
    * Permanently deletes a job in any state. Its data is erased from the server's files within the time of
    * `--erase-within`, which is one hour by default.
    *
@@ -581,7 +606,7 @@ export class ClientBase extends WorkCalls {
       limit: options.limit === undefined ? undefined : convert.checkedLimit("limit", options.limit, 1000),
       queues: options.queues === undefined ? undefined : convert.checkedList("queues", options.queues).map((item) => convert.checkedType("queues", item, "string")),
       jobIds: options.jobIds === undefined ? undefined : convert.checkedList("jobIds", options.jobIds).map((item) => convert.checkedType("jobIds", item, "string")),
-      types: options.types === undefined ? undefined : convert.checkedList("types", options.types).map((item) => convert.checkedWord("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered", "gap"])),
+      types: options.types === undefined ? undefined : convert.checkedList("types", options.types).map((item) => convert.checkedWord("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered", "changed", "gap"])),
       workerId: options.workerId === undefined ? undefined : convert.checkedType("workerId", options.workerId, "string"),
       newestFirst: options.newestFirst === undefined ? undefined : convert.checkedType("newestFirst", options.newestFirst, "boolean"),
       beforeSeq: options.before === undefined ? undefined : BigInt(convert.checkedInteger("before", options.before, 0, 9007199254740991)),

@@ -74,7 +74,7 @@ export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jit
  * The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for
  * example `queue_paused`.
  */
-export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling" | "undeleted" | "rolling_back" | "parked" | "breaker_tripped" | "breaker_recovered";
+export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling" | "undeleted" | "rolling_back" | "parked" | "breaker_tripped" | "breaker_recovered" | "changed";
 
 /**
  * `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
@@ -1597,6 +1597,16 @@ export interface RetryJobResult {
   holdReason: string;
   /** The ID of the new job, if you set `as_new`. */
   newJobId: string;
+}
+
+/** The result of `changeJob`. */
+export interface ChangedJob {
+  /** The ID of the job. */
+  jobId: string;
+  /** The queue that the job is in. */
+  queue: string;
+  /** The job's state after the change: `scheduled`, `pending` or `held`. */
+  state: JobState;
 }
 
 /**
@@ -3127,6 +3137,41 @@ export interface RejectJobOptions extends ChangeOptions {
    * In other cases, the default is the first of the job's `holds`.
    */
   holdId?: string;
+}
+
+/** The options of `client.changeJob`. */
+export interface JobChange extends ChangeOptions {
+  /** The ID of the job. */
+  jobId?: string;
+  /** The idempotency key with which the job was enqueued. */
+  idempotencyKey?: string;
+  /** The queue in which the job was enqueued, even if it has been moved since. It is required with `uniqueKey`. */
+  queue?: string;
+  /** The unique key with which the job was enqueued. */
+  uniqueKey?: string;
+  /**
+   * The new time at which the job may run. A time in the past makes it ready now. If the job expires, that
+   * period starts again when the job is due.
+   */
+  scheduledAt?: Date;
+  /**
+   * How long the job waits from now on, in milliseconds. You cannot combine it with `scheduledAt`. The longest
+   * allowed duration is 366 days.
+   */
+  delayMs?: number;
+  /** The new priority. A pending job goes behind the other jobs of that priority. */
+  priority?: Priority;
+  /**
+   * The new payload, which replaces the whole of the old one. You also need the permission to enqueue. It is
+   * rejected if the job has ever been held, collects items, records its creator, has steps, or was enqueued by a
+   * step.
+   */
+  payload?: unknown;
+  /**
+   * An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes
+   * appear as the reason in the job's event. The maximum length is 4,096 characters.
+   */
+  note?: string;
 }
 
 /** The options of `client.delete`. */

@@ -3,6 +3,7 @@
 import { type DescMethod, isMessage } from "@bufbuild/protobuf";
 import type { Interceptor, StreamResponse, UnaryResponse } from "@connectrpc/connect";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { ChangeJobResponseSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { DeclareSchedulesResponseSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { parseJobId } from "@corvo/protocol";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
@@ -47,7 +48,7 @@ export const audit =
     const named = guard.directory.identityOf(keyHash);
     const mayBeKey = keyHash !== "" && (named === undefined || !sees(caller, named));
     const place = mayBeKey ? withoutUrl(call) : call;
-    const subject = mayBeKey ? "" : subjectOf(request.method, request.message);
+    let subject = mayBeKey ? "" : subjectOf(request.method, request.message);
     // The role and the namespace decide who may read the record, and the call itself may change them.
     const before = frozen(caller);
     const recorded = isOfServer ? new Principal(before.identity, defaultNamespace) : before;
@@ -59,6 +60,11 @@ export const audit =
       const response = await next(request);
       isRoutine = !response.stream && repeatsDeclaration(response.message);
       decision = (response.message as { decision?: string }).decision ?? decisions.get(call) ?? countsIn(response);
+      // The request may have named its job by a key, which can identify a person and so stays out of the record.
+      if (isMessage(response.message, ChangeJobResponseSchema)) {
+        subject = response.message.jobId;
+        queuesOfCall.set(call, [response.message.queue]);
+      }
       return response;
     } catch (thrown) {
       status = restStatusOf(thrown);

@@ -6,6 +6,7 @@ import { type FindJobRequest, type Job, JobService, JobState } from "@corvo/gen/
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import { decodeUtf8, isRefusal, limits, parseJobId, quoted } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
+import { commandWithData } from "../../rpc/commands.js";
 import { readsOf } from "../../rpc/context.js";
 import { findWholeJob, isDataLost, jobNotFound, warnOfDamage } from "../../rpc/find-job.js";
 import { applied, setLogIndex } from "../../rpc/index-waits.js";
@@ -22,6 +23,7 @@ export const jobService = (deps: ServiceDeps): Handlers<typeof JobService> => ({
   retryJob: commandIfAsSeen(deps, JobService.method.retryJob),
   moveJob: commandIfAsSeen(deps, JobService.method.moveJob),
   deleteJob: commandIfAsSeen(deps, JobService.method.deleteJob),
+  changeJob: commandWithData(deps, JobService.method.changeJob, ({ payloadJson }) => payloadJson.length),
   async getJob({ jobId }, context) {
     const call = callOf(context);
     const record = await findWholeJob(deps, call, jobId);

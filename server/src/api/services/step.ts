@@ -1,9 +1,8 @@
 // Lists the steps of unfinished and finished jobs, previews retries, and sends signals. `WriteSteps` is in `../native`.
 import { type PreviewRetryRequest, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
-import { commandRule, isRefusal, refusalOf, retryViolation, Verb } from "@corvo/protocol";
+import { isRefusal, refusalOf, retryViolation } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
-import { diskRefusal } from "../../rpc/admission.js";
-import { command } from "../../rpc/commands.js";
+import { commandWithData } from "../../rpc/commands.js";
 import { callerOf } from "../../rpc/context.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import { jobNotFound, queryJob, withWarmValues } from "../../rpc/find-job.js";
@@ -31,21 +30,8 @@ export function previewRetry(
 }
 
 export function stepService(deps: RpcDeps): Handlers<typeof StepService> {
-  const rule = commandRule(Verb.SIGNAL);
-  const signal = command(deps, StepService.method.signalJob);
-  // This handler is used when the disk is too full for a large signal. It rejects the signal, unless the request is a
-  // retry of one that has already succeeded. New jobs follow the same rule on a full disk, so setting `addsJobs` gives
-  // us that behavior.
-  const signalIfRetried = command(deps, StepService.method.signalJob, {
-    ...rule,
-    validate(bytes, options) {
-      const valid = rule.validate(bytes, options);
-      return isRefusal(valid) ? valid : { ...valid, addsJobs: true };
-    },
-  });
   return {
-    signalJob: (request, context) =>
-      (diskRefusal(deps, callOf(context), request.valueJson.length) ? signalIfRetried : signal)(request, context),
+    signalJob: commandWithData(deps, StepService.method.signalJob, ({ valueJson }) => valueJson.length),
 
     async previewRetry(request, context) {
       const violation = retryViolation(request);

@@ -96,7 +96,8 @@ export async function countDryRun(call: Call, reads: Reads, archive: FinishedJob
     if (actionsThatRerun.includes(action.action) && cannotRunAgain(reads, id, archived)) return;
     if (since !== undefined && isMarkedSince(reads, document.movedIndex, since.index)) return;
     const expected = states?.[i] ?? anyState;
-    if (isEligible(seqs[i], state) && (expected === anyState || expected === state)) affected++;
+    const isEdited = since !== undefined && isMarkedSince(reads, document.changedIndex, since.index);
+    if (isEligible(seqs[i], state) && (expected === anyState || (expected === state && !isEdited))) affected++;
   });
   const skipped = Object.entries({ not_found: unknown + seqs.length - found, wrong_state: found - affected });
   return {

@@ -109,7 +109,9 @@ type JobDocument struct {
 	// How many jobs this job has added with `Commit`. Their stable keys depend on it.
 	JobsCommitted uint32 `protobuf:"varint,86,opt,name=jobs_committed,json=jobsCommitted,proto3" json:"jobs_committed,omitempty"`
 	// The index of the log entry that last moved the job. Engine level 1 does not set it.
-	MovedIndex    uint64 `protobuf:"varint,306,opt,name=moved_index,json=movedIndex,proto3" json:"moved_index,omitempty"`
+	MovedIndex uint64 `protobuf:"varint,306,opt,name=moved_index,json=movedIndex,proto3" json:"moved_index,omitempty"`
+	// The index of the log entry in which `ChangeJob` last changed the job.
+	ChangedIndex  uint64 `protobuf:"varint,360,opt,name=changed_index,json=changedIndex,proto3" json:"changed_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -427,6 +429,13 @@ func (x *JobDocument) GetJobsCommitted() uint32 {
 func (x *JobDocument) GetMovedIndex() uint64 {
 	if x != nil {
 		return x.MovedIndex
+	}
+	return 0
+}
+
+func (x *JobDocument) GetChangedIndex() uint64 {
+	if x != nil {
+		return x.ChangedIndex
 	}
 	return 0
 }
@@ -1874,7 +1883,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xbf\v\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xe5\v\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1926,7 +1935,8 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"retried_as\x18U \x01(\fR\tretriedAs\x12%\n" +
 	"\x0ejobs_committed\x18V \x01(\rR\rjobsCommitted\x12 \n" +
 	"\vmoved_index\x18\xb2\x02 \x01(\x04R\n" +
-	"movedIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xb5\x02\n" +
+	"movedIndex\x12$\n" +
+	"\rchanged_index\x18\xe8\x02 \x01(\x04R\fchangedIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xb5\x02\n" +
 	"\rWorkflowFacts\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\rR\x06reason\x12!\n" +
 	"\ffailed_steps\x18\x02 \x03(\tR\vfailedSteps\x12\x10\n" +

@@ -60,6 +60,8 @@ const (
 	// JobServiceChangeJobPriorityProcedure is the fully-qualified name of the JobService's
 	// ChangeJobPriority RPC.
 	JobServiceChangeJobPriorityProcedure = "/corvo.v1.JobService/ChangeJobPriority"
+	// JobServiceChangeJobProcedure is the fully-qualified name of the JobService's ChangeJob RPC.
+	JobServiceChangeJobProcedure = "/corvo.v1.JobService/ChangeJob"
 	// JobServiceDeleteJobProcedure is the fully-qualified name of the JobService's DeleteJob RPC.
 	JobServiceDeleteJobProcedure = "/corvo.v1.JobService/DeleteJob"
 )
@@ -111,6 +113,10 @@ type JobServiceClient interface {
 	RequeueJob(context.Context, *connect.Request[v1.RequeueJobRequest]) (*connect.Response[v1.RequeueJobResponse], error)
 	// Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority level.
 	ChangeJobPriority(context.Context, *connect.Request[v1.ChangeJobPriorityRequest]) (*connect.Response[v1.ChangeJobPriorityResponse], error)
+	// Changes the time, the priority or the payload of a job that has not started. Pass `job_id`, or `idempotency_key`, or
+	// `queue` and `unique_key`. All changes take effect together, and the job keeps its ID, keys, tags and flow. The
+	// request fails with `WRONG_STATE`, and changes nothing, if a worker has ever fetched the job or it has finished.
+	ChangeJob(context.Context, *connect.Request[v1.ChangeJobRequest]) (*connect.Response[v1.ChangeJobResponse], error)
 	// Permanently deletes a job in any state. Its data is erased from the server's files within the time of
 	// `--erase-within`, which is one hour by default.
 	DeleteJob(context.Context, *connect.Request[v1.DeleteJobRequest]) (*connect.Response[v1.DeleteJobResponse], error)
@@ -203,6 +209,12 @@ func NewJobServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...
 			connect.WithSchema(jobServiceMethods.ByName("ChangeJobPriority")),
 			connect.WithClientOptions(opts...),
 		),
+		changeJob: connect.NewClient[v1.ChangeJobRequest, v1.ChangeJobResponse](
+			httpClient,
+			baseURL+JobServiceChangeJobProcedure,
+			connect.WithSchema(jobServiceMethods.ByName("ChangeJob")),
+			connect.WithClientOptions(opts...),
+		),
 		deleteJob: connect.NewClient[v1.DeleteJobRequest, v1.DeleteJobResponse](
 			httpClient,
 			baseURL+JobServiceDeleteJobProcedure,
@@ -226,6 +238,7 @@ type jobServiceClient struct {
 	moveJob           *connect.Client[v1.MoveJobRequest, v1.MoveJobResponse]
 	requeueJob        *connect.Client[v1.RequeueJobRequest, v1.RequeueJobResponse]
 	changeJobPriority *connect.Client[v1.ChangeJobPriorityRequest, v1.ChangeJobPriorityResponse]
+	changeJob         *connect.Client[v1.ChangeJobRequest, v1.ChangeJobResponse]
 	deleteJob         *connect.Client[v1.DeleteJobRequest, v1.DeleteJobResponse]
 }
 
@@ -289,6 +302,11 @@ func (c *jobServiceClient) ChangeJobPriority(ctx context.Context, req *connect.R
 	return c.changeJobPriority.CallUnary(ctx, req)
 }
 
+// ChangeJob calls corvo.v1.JobService.ChangeJob.
+func (c *jobServiceClient) ChangeJob(ctx context.Context, req *connect.Request[v1.ChangeJobRequest]) (*connect.Response[v1.ChangeJobResponse], error) {
+	return c.changeJob.CallUnary(ctx, req)
+}
+
 // DeleteJob calls corvo.v1.JobService.DeleteJob.
 func (c *jobServiceClient) DeleteJob(ctx context.Context, req *connect.Request[v1.DeleteJobRequest]) (*connect.Response[v1.DeleteJobResponse], error) {
 	return c.deleteJob.CallUnary(ctx, req)
@@ -341,6 +359,10 @@ type JobServiceHandler interface {
 	RequeueJob(context.Context, *connect.Request[v1.RequeueJobRequest]) (*connect.Response[v1.RequeueJobResponse], error)
 	// Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority level.
 	ChangeJobPriority(context.Context, *connect.Request[v1.ChangeJobPriorityRequest]) (*connect.Response[v1.ChangeJobPriorityResponse], error)
+	// Changes the time, the priority or the payload of a job that has not started. Pass `job_id`, or `idempotency_key`, or
+	// `queue` and `unique_key`. All changes take effect together, and the job keeps its ID, keys, tags and flow. The
+	// request fails with `WRONG_STATE`, and changes nothing, if a worker has ever fetched the job or it has finished.
+	ChangeJob(context.Context, *connect.Request[v1.ChangeJobRequest]) (*connect.Response[v1.ChangeJobResponse], error)
 	// Permanently deletes a job in any state. Its data is erased from the server's files within the time of
 	// `--erase-within`, which is one hour by default.
 	DeleteJob(context.Context, *connect.Request[v1.DeleteJobRequest]) (*connect.Response[v1.DeleteJobResponse], error)
@@ -429,6 +451,12 @@ func NewJobServiceHandler(svc JobServiceHandler, opts ...connect.HandlerOption) 
 		connect.WithSchema(jobServiceMethods.ByName("ChangeJobPriority")),
 		connect.WithHandlerOptions(opts...),
 	)
+	jobServiceChangeJobHandler := connect.NewUnaryHandler(
+		JobServiceChangeJobProcedure,
+		svc.ChangeJob,
+		connect.WithSchema(jobServiceMethods.ByName("ChangeJob")),
+		connect.WithHandlerOptions(opts...),
+	)
 	jobServiceDeleteJobHandler := connect.NewUnaryHandler(
 		JobServiceDeleteJobProcedure,
 		svc.DeleteJob,
@@ -461,6 +489,8 @@ func NewJobServiceHandler(svc JobServiceHandler, opts ...connect.HandlerOption) 
 			jobServiceRequeueJobHandler.ServeHTTP(w, r)
 		case JobServiceChangeJobPriorityProcedure:
 			jobServiceChangeJobPriorityHandler.ServeHTTP(w, r)
+		case JobServiceChangeJobProcedure:
+			jobServiceChangeJobHandler.ServeHTTP(w, r)
 		case JobServiceDeleteJobProcedure:
 			jobServiceDeleteJobHandler.ServeHTTP(w, r)
 		default:
@@ -518,6 +548,10 @@ func (UnimplementedJobServiceHandler) RequeueJob(context.Context, *connect.Reque
 
 func (UnimplementedJobServiceHandler) ChangeJobPriority(context.Context, *connect.Request[v1.ChangeJobPriorityRequest]) (*connect.Response[v1.ChangeJobPriorityResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.JobService.ChangeJobPriority is not implemented"))
+}
+
+func (UnimplementedJobServiceHandler) ChangeJob(context.Context, *connect.Request[v1.ChangeJobRequest]) (*connect.Response[v1.ChangeJobResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.JobService.ChangeJob is not implemented"))
 }
 
 func (UnimplementedJobServiceHandler) DeleteJob(context.Context, *connect.Request[v1.DeleteJobRequest]) (*connect.Response[v1.DeleteJobResponse], error) {

@@ -35,6 +35,7 @@ const (
 	JobService_MoveJob_FullMethodName           = "/corvo.v1.JobService/MoveJob"
 	JobService_RequeueJob_FullMethodName        = "/corvo.v1.JobService/RequeueJob"
 	JobService_ChangeJobPriority_FullMethodName = "/corvo.v1.JobService/ChangeJobPriority"
+	JobService_ChangeJob_FullMethodName         = "/corvo.v1.JobService/ChangeJob"
 	JobService_DeleteJob_FullMethodName         = "/corvo.v1.JobService/DeleteJob"
 )
 
@@ -91,6 +92,10 @@ type JobServiceClient interface {
 	RequeueJob(ctx context.Context, in *RequeueJobRequest, opts ...grpc.CallOption) (*RequeueJobResponse, error)
 	// Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority level.
 	ChangeJobPriority(ctx context.Context, in *ChangeJobPriorityRequest, opts ...grpc.CallOption) (*ChangeJobPriorityResponse, error)
+	// Changes the time, the priority or the payload of a job that has not started. Pass `job_id`, or `idempotency_key`, or
+	// `queue` and `unique_key`. All changes take effect together, and the job keeps its ID, keys, tags and flow. The
+	// request fails with `WRONG_STATE`, and changes nothing, if a worker has ever fetched the job or it has finished.
+	ChangeJob(ctx context.Context, in *ChangeJobRequest, opts ...grpc.CallOption) (*ChangeJobResponse, error)
 	// Permanently deletes a job in any state. Its data is erased from the server's files within the time of
 	// `--erase-within`, which is one hour by default.
 	DeleteJob(ctx context.Context, in *DeleteJobRequest, opts ...grpc.CallOption) (*DeleteJobResponse, error)
@@ -224,6 +229,16 @@ func (c *jobServiceClient) ChangeJobPriority(ctx context.Context, in *ChangeJobP
 	return out, nil
 }
 
+func (c *jobServiceClient) ChangeJob(ctx context.Context, in *ChangeJobRequest, opts ...grpc.CallOption) (*ChangeJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ChangeJobResponse)
+	err := c.cc.Invoke(ctx, JobService_ChangeJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *jobServiceClient) DeleteJob(ctx context.Context, in *DeleteJobRequest, opts ...grpc.CallOption) (*DeleteJobResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DeleteJobResponse)
@@ -287,6 +302,10 @@ type JobServiceServer interface {
 	RequeueJob(context.Context, *RequeueJobRequest) (*RequeueJobResponse, error)
 	// Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority level.
 	ChangeJobPriority(context.Context, *ChangeJobPriorityRequest) (*ChangeJobPriorityResponse, error)
+	// Changes the time, the priority or the payload of a job that has not started. Pass `job_id`, or `idempotency_key`, or
+	// `queue` and `unique_key`. All changes take effect together, and the job keeps its ID, keys, tags and flow. The
+	// request fails with `WRONG_STATE`, and changes nothing, if a worker has ever fetched the job or it has finished.
+	ChangeJob(context.Context, *ChangeJobRequest) (*ChangeJobResponse, error)
 	// Permanently deletes a job in any state. Its data is erased from the server's files within the time of
 	// `--erase-within`, which is one hour by default.
 	DeleteJob(context.Context, *DeleteJobRequest) (*DeleteJobResponse, error)
@@ -335,6 +354,9 @@ func (UnimplementedJobServiceServer) RequeueJob(context.Context, *RequeueJobRequ
 }
 func (UnimplementedJobServiceServer) ChangeJobPriority(context.Context, *ChangeJobPriorityRequest) (*ChangeJobPriorityResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ChangeJobPriority not implemented")
+}
+func (UnimplementedJobServiceServer) ChangeJob(context.Context, *ChangeJobRequest) (*ChangeJobResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ChangeJob not implemented")
 }
 func (UnimplementedJobServiceServer) DeleteJob(context.Context, *DeleteJobRequest) (*DeleteJobResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteJob not implemented")
@@ -576,6 +598,24 @@ func _JobService_ChangeJobPriority_Handler(srv interface{}, ctx context.Context,
 	return interceptor(ctx, in, info, handler)
 }
 
+func _JobService_ChangeJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ChangeJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServiceServer).ChangeJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: JobService_ChangeJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServiceServer).ChangeJob(ctx, req.(*ChangeJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _JobService_DeleteJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DeleteJobRequest)
 	if err := dec(in); err != nil {
@@ -648,6 +688,10 @@ var JobService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ChangeJobPriority",
 			Handler:    _JobService_ChangeJobPriority_Handler,
+		},
+		{
+			MethodName: "ChangeJob",
+			Handler:    _JobService_ChangeJob_Handler,
 		},
 		{
 			MethodName: "DeleteJob",

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putInt32, putStringOrBytes, putUint32, Reader, textAt, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
 import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
 import { encodeTimestamp, TimestampReader } from "../../google/protobuf/timestamp_fast.js";
 
@@ -1559,6 +1559,407 @@ export function encodeChangeJobPriorityRequest(w: Writer, init: ChangeJobPriorit
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
+/** Reads corvo.v1.ChangeJobRequest. */
+export class ChangeJobRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  jobIdStart = 0;
+  jobIdEnd = 0;
+  idempotencyKeyStart = 0;
+  idempotencyKeyEnd = 0;
+  queueStart = 0;
+  queueEnd = 0;
+  uniqueKeyStart = 0;
+  uniqueKeyEnd = 0;
+  scheduledAtStart = 0;
+  scheduledAtEnd = 0;
+  hasScheduledAt = false;
+  delayMs = -0;
+  delayMsLo = -0;
+  delayMsHi = -0;
+  hasDelayMs = false;
+  priorityStart = 0;
+  priorityEnd = 0;
+  payloadJsonStart = 0;
+  payloadJsonEnd = 0;
+  requestIdStart = 0;
+  requestIdEnd = 0;
+  noteStart = 0;
+  noteEnd = 0;
+  validateOnly = false;
+  seenStart = 0;
+  seenEnd = 0;
+  hasSeen = false;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.jobIdStart = 0;
+    this.jobIdEnd = 0;
+    this.idempotencyKeyStart = 0;
+    this.idempotencyKeyEnd = 0;
+    this.queueStart = 0;
+    this.queueEnd = 0;
+    this.uniqueKeyStart = 0;
+    this.uniqueKeyEnd = 0;
+    this.scheduledAtStart = 0;
+    this.scheduledAtEnd = 0;
+    this.hasScheduledAt = false;
+    this.delayMs = 0;
+    this.delayMsLo = 0;
+    this.delayMsHi = 0;
+    this.hasDelayMs = false;
+    this.priorityStart = 0;
+    this.priorityEnd = 0;
+    this.payloadJsonStart = 0;
+    this.payloadJsonEnd = 0;
+    this.requestIdStart = 0;
+    this.requestIdEnd = 0;
+    this.noteStart = 0;
+    this.noteEnd = 0;
+    this.validateOnly = false;
+    this.seenStart = 0;
+    this.seenEnd = 0;
+    this.hasSeen = false;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobIdEnd !== 0) this.hasUnknown = true;
+          this.jobIdStart = pos;
+          this.jobIdEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idempotencyKeyEnd !== 0) this.hasUnknown = true;
+          this.idempotencyKeyStart = pos;
+          this.idempotencyKeyEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.queueEnd !== 0) this.hasUnknown = true;
+          this.queueStart = pos;
+          this.queueEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.uniqueKeyEnd !== 0) this.hasUnknown = true;
+          this.uniqueKeyStart = pos;
+          this.uniqueKeyEnd = pos += n;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.scheduledAtEnd !== 0) this.hasUnknown = true;
+          this.scheduledAtStart = pos;
+          this.scheduledAtEnd = pos += n;
+          this.hasScheduledAt = true;
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.delayMs = this.delayMsLo = short >> 2;
+            this.delayMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.delayMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.delayMsLo = this.lo;
+            this.delayMsHi = this.hi;
+            pos = this.pos;
+          }
+          this.hasDelayMs = true;
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.priorityEnd !== 0) this.hasUnknown = true;
+          this.priorityStart = pos;
+          this.priorityEnd = pos += n;
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.payloadJsonEnd !== 0) this.hasUnknown = true;
+          this.payloadJsonStart = pos;
+          this.payloadJsonEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 110: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.requestIdEnd !== 0) this.hasUnknown = true;
+          this.requestIdStart = pos;
+          this.requestIdEnd = pos += n;
+          break;
+        }
+        case 123: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.noteEnd !== 0) this.hasUnknown = true;
+          this.noteStart = pos;
+          this.noteEnd = pos += n;
+          break;
+        }
+        case 190: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.validateOnly = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.validateOnly = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 255: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.seenEnd !== 0) this.hasUnknown = true;
+          this.seenStart = pos;
+          this.seenEnd = pos += n;
+          this.hasSeen = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get idempotencyKeyBytes(): Uint8Array { return bytesAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get idempotencyKey(): string { return textAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get hasIdempotencyKey(): boolean { return this.idempotencyKeyEnd > this.idempotencyKeyStart; }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get uniqueKeyBytes(): Uint8Array { return bytesAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get uniqueKey(): string { return textAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get hasUniqueKey(): boolean { return this.uniqueKeyEnd > this.uniqueKeyStart; }
+  get scheduledAtBytes(): Uint8Array { return bytesAt(this.buf, this.scheduledAtStart, this.scheduledAtEnd); }
+  get scheduledAt(): TimestampReader { return new TimestampReader().read(this.buf, this.scheduledAtStart, this.scheduledAtEnd); }
+  get priorityBytes(): Uint8Array { return bytesAt(this.buf, this.priorityStart, this.priorityEnd); }
+  get priority(): string { return textAt(this.buf, this.priorityStart, this.priorityEnd); }
+  get hasPriority(): boolean { return this.priorityEnd > this.priorityStart; }
+  get payloadJsonBytes(): Uint8Array { return bytesAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get payloadJson(): string { return textAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get hasPayloadJson(): boolean { return this.payloadJsonEnd > this.payloadJsonStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get noteBytes(): Uint8Array { return bytesAt(this.buf, this.noteStart, this.noteEnd); }
+  get note(): string { return textAt(this.buf, this.noteStart, this.noteEnd); }
+  get hasNote(): boolean { return this.noteEnd > this.noteStart; }
+  get seenBytes(): Uint8Array { return bytesAt(this.buf, this.seenStart, this.seenEnd); }
+  get seen(): SeenJobReader { return new SeenJobReader().read(this.buf, this.seenStart, this.seenEnd); }
+}
+
+/** Tags of corvo.v1.ChangeJobRequest for the put functions. */
+export const ChangeJobRequestTag = {
+  jobId: 10,
+  idempotencyKey: 18,
+  queue: 26,
+  uniqueKey: 34,
+  scheduledAt: 42,
+  delayMs: 48,
+  priority: 58,
+  payloadJson: 66,
+  requestId: 882,
+  note: 986,
+  validateOnly: 1520,
+  seen: 2042,
+} as const;
+
+/** What `encodeChangeJobRequest` writes. What is absent or zero is not written. */
+export interface ChangeJobRequestInit {
+  jobId?: string | Uint8Array;
+  idempotencyKey?: string | Uint8Array;
+  queue?: string | Uint8Array;
+  uniqueKey?: string | Uint8Array;
+  scheduledAt?: TimestampInit;
+  delayMs?: number | bigint;
+  priority?: string | Uint8Array;
+  payloadJson?: string | Uint8Array;
+  requestId?: string | Uint8Array;
+  note?: string | Uint8Array;
+  validateOnly?: boolean;
+  seen?: SeenJobInit;
+}
+
+let scheduledAtOfChangeJobRequest = 0;
+let seenOfChangeJobRequest = 0;
+/** Writes the fields of corvo.v1.ChangeJobRequest, without a length before them. */
+export function encodeChangeJobRequest(w: Writer, init: ChangeJobRequestInit): void {
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 18, init.idempotencyKey);
+  if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 26, init.queue);
+  if (init.uniqueKey !== undefined && init.uniqueKey.length > 0) putStringOrBytes(w, 34, init.uniqueKey);
+  if (init.scheduledAt !== undefined) {
+    const at = beginMessage(w, 42, scheduledAtOfChangeJobRequest);
+    encodeTimestamp(w, init.scheduledAt);
+    scheduledAtOfChangeJobRequest = endMessage(w, at);
+  }
+  if (init.delayMs !== undefined) putInt64OrBigInt(w, 48, init.delayMs);
+  if (init.priority !== undefined && init.priority.length > 0) putStringOrBytes(w, 58, init.priority);
+  if (init.payloadJson !== undefined && init.payloadJson.length > 0) putStringOrBytes(w, 66, init.payloadJson);
+  if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
+  if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.seen !== undefined) {
+    const at = beginMessage(w, 2042, seenOfChangeJobRequest);
+    encodeSeenJob(w, init.seen);
+    seenOfChangeJobRequest = endMessage(w, at);
+  }
+}
+
 /** Reads corvo.v1.SeenJob. */
 export class SeenJobReader extends Reader {
   buf: Uint8Array = nothing;
@@ -1580,6 +1981,10 @@ export class SeenJobReader extends Reader {
   holdIdEnd = 0;
   undoneCount = -0;
   hasUndoneCount = false;
+  changedIndex = -0;
+  changedIndexLo = -0;
+  changedIndexHi = -0;
+  hasChangedIndex = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1601,6 +2006,10 @@ export class SeenJobReader extends Reader {
     this.holdIdEnd = 0;
     this.undoneCount = 0;
     this.hasUndoneCount = false;
+    this.changedIndex = 0;
+    this.changedIndexLo = 0;
+    this.changedIndexHi = 0;
+    this.hasChangedIndex = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1616,6 +2025,7 @@ export class SeenJobReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -1743,6 +2153,32 @@ export class SeenJobReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 360: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.changedIndex = this.changedIndexLo = short >> 2;
+            this.changedIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.changedIndex = this.hi * 4294967296 + this.lo;
+            this.changedIndexLo = this.lo;
+            this.changedIndexHi = this.hi;
+            pos = this.pos;
+          }
+          this.hasChangedIndex = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -1771,6 +2207,7 @@ export const SeenJobTag = {
   startedAt: 42,
   holdId: 50,
   undoneCount: 56,
+  changedIndex: 2880,
 } as const;
 
 /** What `encodeSeenJob` writes. What is absent or zero is not written. */
@@ -1782,6 +2219,7 @@ export interface SeenJobInit {
   startedAt?: TimestampInit;
   holdId?: string | Uint8Array;
   undoneCount?: number;
+  changedIndex?: number | bigint;
 }
 
 let startedAtOfSeenJob = 0;
@@ -1798,4 +2236,5 @@ export function encodeSeenJob(w: Writer, init: SeenJobInit): void {
   }
   if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 50, init.holdId);
   if (init.undoneCount !== undefined) putUint32(w, 56, init.undoneCount);
+  if (init.changedIndex !== undefined) putInt64OrBigInt(w, 2880, init.changedIndex);
 }

@@ -66,6 +66,7 @@ export interface JobFields {
   retriedAs: Job["retriedAs"];
   stableKey: Job["stableKey"];
   options: Job["options"];
+  changedIndex: Job["changedIndex"];
 }
 
 export function newJob(request: EnqueueRequestReader, own: JobFields): Job {
@@ -134,6 +135,7 @@ export function newJob(request: EnqueueRequestReader, own: JobFields): Job {
     retriedAs: own.retriedAs,
     stableKey: own.stableKey,
     options: own.options,
+    changedIndex: own.changedIndex,
   };
 }
 

@@ -14,7 +14,7 @@ import { JsonField, jsonError } from "../../components/json-field.js";
 import { at, navigate } from "../../router/location.js";
 import { modeName } from "../../words/flow.js";
 import { optionsIn, optionText } from "../../words/job-options.js";
-import { priorityNames } from "../../words/states.js";
+import { priorityChoices, priorityName } from "../../words/states.js";
 import { typedName } from "../../words/typed.js";
 
 export interface EnqueueProps {
@@ -31,12 +31,7 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
   const [typedQueue, setQueue] = useState(firstQueue);
   const queue = typedName(typedQueue, firstQueue);
   const [payload, setPayload] = useState(like?.payloadJson || "{}");
-  // Priorities below normal have a digit for a name.
-  const firstPriority: string = priorityNames[like?.priority ?? 2] ?? String(like?.priority);
-  const priorities = [...new Set(["normal", "high", "critical", "low", firstPriority])].map((name) => ({
-    value: name,
-    label: name,
-  }));
+  const firstPriority = priorityName(like?.priority ?? 2);
   const [priority, setPriority] = useState(firstPriority);
   const [retries, setRetries] = useState(String(like?.maxRetries ?? ""));
   const [uniqueKey, setUniqueKey] = useState("");
@@ -80,7 +75,7 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
       <TextField label="Queue" value={typedQueue} onText={setQueue} spellCheck={false} />
       <JsonField label="Payload (JSON)" rows={8} value={payload} fault={fault} onText={setPayload} />
       <div className="pairs">
-        <Select label="Priority" value={priority} choices={priorities} onChoose={setPriority} />
+        <Select label="Priority" value={priority} choices={priorityChoices(firstPriority)} onChoose={setPriority} />
         <TextField
           label="Max attempts"
           inputMode="numeric"

@@ -18,8 +18,10 @@ import { isFinished } from "../../words/states.js";
 import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
 import { canRetryAsNew, RetryDialog, useOverrideNeeds } from "../steps/retry-dialog.js";
 import { SignalDialog } from "../steps/step-actions.js";
+import { ChangeDialog } from "./change-dialog.js";
 
 const canWait = new Set([JobState.PENDING, JobState.SCHEDULED, JobState.RETRYING]);
+const canChange = new Set([JobState.PENDING, JobState.SCHEDULED, JobState.HELD]);
 const allowCancel = [
   HoldKind.QUESTION,
   HoldKind.BUDGET,
@@ -181,6 +183,12 @@ export function useJobActions(onDeleted: () => void) {
       method: StepService.method.signalJob,
       act: () => setDialog(<SignalDialog jobId={id} onClose={close} />),
     };
+    const change: MenuItem = {
+      label: "Change",
+      icon: "edit",
+      method: JobService.method.changeJob,
+      act: () => setDialog(<ChangeDialog job={job} onClose={close} />),
+    };
     const restart: MenuItem = {
       label: "Retry as new",
       icon: "retrying",
@@ -198,6 +206,7 @@ export function useJobActions(onDeleted: () => void) {
       ...(isOpen && !job.pointOfNoReturn ? [withNote("Cancel", calls.cancel, cancelledText(job.stepCount))] : []),
       ...(isOpen && job.stepCount > 0 ? [stop] : []),
       ...(canHold ? [withNote("Hold", calls.hold, "Job held")] : []),
+      ...(canChange.has(state) && job.startedAt === undefined ? [change] : []),
       {
         label: "Move",
         icon: "move",

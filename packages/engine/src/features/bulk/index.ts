@@ -116,7 +116,7 @@ export const anyState = 255;
 
 /**
  * Reports whether a command's job has changed since a preview found it in the state `expected`. A job that has been
- * moved, has started, has finished or has got another hold in the meantime counts as changed.
+ * moved or edited, has started, has finished or has got another hold in the meantime counts as changed.
  */
 function hasChanged(s: State, c: Command, expected: number, { fence, index }: Since): boolean {
   if (index === 0) return false;
@@ -124,10 +124,10 @@ function hasChanged(s: State, c: Command, expected: number, { fence, index }: Si
   if (isRefusal(job) || job.state === 0) return false; // The command itself reports the error.
   const { row, state } = job;
   const record = row < 0 ? readArchivedJob(c.record) : undefined;
-  const { movedIndex, holdsIndex } = (record ?? s.job(row)).document;
+  const { movedIndex, holdsIndex, changedIndex } = (record ?? s.job(row)).document;
   if (isMarkedSince(s, movedIndex, index)) return true;
   if (expected === anyState && s.level >= 2) return false;
-  if (state !== expected) return true;
+  if (state !== expected || isMarkedSince(s, changedIndex, index)) return true;
   return record ? record.endedIndex > index : s.jobs.fence(row) > fence || isMarkedSince(s, holdsIndex, index);
 }
 

@@ -13,17 +13,16 @@ import { countJsonItems, isBlank, limits } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { perCommand } from "../../core/feature.js";
 import { valueBytesMin } from "../../core/limits.js";
-import { enter, leave } from "../../core/lists.js";
 import { replacePayload, replaceRequest } from "../../core/memory.js";
 import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encode, encodeUtf8 } from "../../core/tables/bytes.js";
-import { EventType } from "../../core/tables/event-types.js";
-import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { resemblesReference } from "../../core/values.js";
 import { textBytes } from "../../lifecycle/fetch.js";
+import { wasEverHeld } from "../../lifecycle/holds.js";
+import { reschedule } from "../../lifecycle/waiting-jobs.js";
 import { lastMember, type Member } from "./members.js";
 
 /**
@@ -66,8 +65,7 @@ function itemsOf(r: EnqueueRequestReader, { mode }: SequenceReader): number {
 function openRow(s: State, member: Member | undefined): number {
   if (!member?.isOpen) return -1;
   const row = liveJobRow(s, member.seq);
-  // A job that has ever been held keeps its payload, because a reviewer may have approved it.
-  return isVisible(s, row) && s.job(row).document.holdsTotal === 0 ? row : -1;
+  return isVisible(s, row) && !wasEverHeld(s, row) ? row : -1;
 }
 
 function describe(s: State, member: Member | undefined): OpenJob | undefined {
@@ -132,7 +130,7 @@ export function merge(s: State, r: EnqueueRequestReader, options: SequenceReader
     merges.payloads[0] = new Uint8Array(r.payloadJsonBytes);
     merges.delayMs ||= r.delayMs;
     const dueMs = s.logTimeMs + Math.min(r.delayMs, limits.delayMsMax);
-    if (r.delayMs > 0) reschedule(s, row, Math.min(dueMs, member.dueByMs || Infinity));
+    if (r.delayMs > 0) reschedule(s, row, Math.min(dueMs, member.dueByMs || Infinity), "keep expiry");
   } else if (merged.room < member.room) {
     const merges = mergesInto(s, member);
     merges.payloads.push(new Uint8Array(r.payloadJsonBytes));
@@ -179,18 +177,7 @@ export function close(s: State, member: Member): void {
 
 function closeFullJob(s: State, member: Member): void {
   close(s, member);
-  reschedule(s, liveJobRow(s, member.seq), s.logTimeMs);
-}
-
-/** Changes when a pending or scheduled job is due. A job that stays pending keeps its place. */
-function reschedule(s: State, row: number, dueMs: number): void {
-  const { jobs } = s;
-  const isDue = dueMs <= s.logTimeMs;
-  if (isDue && jobs.state(row) === JobState.pending) return;
-  const queue = leave(s, row);
-  jobs.setDueMs(row, dueMs);
-  enter(s, row, queue, isDue ? JobState.pending : JobState.scheduled);
-  if (isDue) s.emitJobEvent(EventType.promoted, row, queue);
+  reschedule(s, liveJobRow(s, member.seq), s.logTimeMs, "keep expiry");
 }
 
 function mergesInto(s: State, { seq, namespace, mode }: Member): Merges {

@@ -8,7 +8,6 @@ import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { type AttachedValue, defer, staleLookup } from "../../core/command.js";
 import { type ArchivedJob, readArchivedJob } from "../../core/job-view.js";
-import { enter, leave } from "../../core/lists.js";
 import { copyBytes, readValue, ValueUnreadable } from "../../core/read-values.js";
 import { findJobById, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -19,10 +18,11 @@ import { JobState } from "../../core/tables/job-table.js";
 import { isReference } from "../../core/tables/value-reference.js";
 import { serverTenant, type Tenant } from "../../core/tenant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
-import { dueOf, expiryOf } from "../../lifecycle/enqueue.js";
+import { dueOf } from "../../lifecycle/enqueue.js";
 import { archivedJob, revivalRefusal, revive } from "../../lifecycle/finished-jobs.js";
 import { isHeldForReview } from "../../lifecycle/holds.js";
 import { findTargetJob } from "../../lifecycle/job-commands.js";
+import { reschedule } from "../../lifecycle/waiting-jobs.js";
 import { expectChild, type Report, takeOutcome } from "./children.js";
 import { advanceSoon, undoJobEnded } from "./ending.js";
 import { wakeToEnd } from "./loose-ends.js";
@@ -252,14 +252,6 @@ function archivedReport(job: ArchivedJob): Report {
 
 /** Lets a child that was cancelled before its time wait for that time again. */
 function keepDelay(s: State, row: number): void {
-  const { jobs } = s;
-  const r = s.job(row).request;
-  const dueMs = dueOf(r, jobs.createdMs(row));
-  if (jobs.startedMs(row) !== 0 || dueMs <= s.logTimeMs) return;
-  const state = jobs.state(row);
-  const expireMs = expiryOf(r, dueMs);
-  const queue = leave(s, row);
-  jobs.setDueMs(row, dueMs);
-  jobs.setExpireMs(row, expireMs);
-  enter(s, row, queue, state === JobState.held ? state : JobState.scheduled);
+  const dueMs = dueOf(s.job(row).request, s.jobs.createdMs(row));
+  if (s.jobs.startedMs(row) === 0 && dueMs > s.logTimeMs) reschedule(s, row, dueMs, "restart expiry");
 }

@@ -3,7 +3,7 @@
 // An unfinished job holds its unique key, and a completed one keeps it for its `unique_period`. The key belongs to the
 // queue to which the job was added, even if the job is moved later.
 //
-// `idempotency.ts` has the rules for idempotency keys. `FindJob` looks up both kinds of key.
+// `idempotency.ts` has the rules for idempotency keys. `FindJob` and `ChangeJob` look up both kinds of key.
 
 import { ForgetKeysCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
@@ -50,18 +50,7 @@ export const uniqueKeys = defineFeature({
       const queue = findQueueByFullName(s, job.queueBytes);
       return queue !== undefined && admitRetry(s, job, job.request, "retried", queue) !== undefined;
     },
-    /**
-     * Returns the ID of the job that holds a key or has held it last, or an empty string. Look the job up before you show
-     * the ID, because it may be gone, or may have moved to a queue that the tenant cannot access.
-     */
-    jobIdOfKey(s, tenant, key: { idempotencyKey: string } | { queue: string; uniqueKey: string }): string | Refusal {
-      const lock =
-        "queue" in key ? lockOfUniqueKey(s, tenant, key) : lockOfIdempotencyKey(s, tenant, key.idempotencyKey);
-      if (isRefusal(lock)) return lock;
-      if (lock === -1) return "";
-      const { createdMs, seq } = locks.of(s).job(lock);
-      return formatJobId(createdMs, seq);
-    },
+    jobIdOfKey,
   },
   hooks: {
     findOriginal,
@@ -134,6 +123,22 @@ export const uniqueKeys = defineFeature({
     },
   },
 });
+
+/**
+ * Returns the ID of the job that holds a key or has held it last, or an empty string. Look the job up before you show
+ * the ID, because it may be gone, or may have moved to a queue that the tenant cannot access.
+ */
+export function jobIdOfKey(
+  s: State,
+  tenant: Tenant,
+  key: { idempotencyKey: string } | { queue: string; uniqueKey: string },
+): string | Refusal {
+  const lock = "queue" in key ? lockOfUniqueKey(s, tenant, key) : lockOfIdempotencyKey(s, tenant, key.idempotencyKey);
+  if (isRefusal(lock)) return lock;
+  if (lock === -1) return "";
+  const { createdMs, seq } = locks.of(s).job(lock);
+  return formatJobId(createdMs, seq);
+}
 
 function admitRetry(s: State, job: ArchivedJob, r: EnqueueRequestReader, action: string, current: Queue) {
   const queue = originalQueue(s, job, r);

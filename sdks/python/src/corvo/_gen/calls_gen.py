@@ -91,6 +91,7 @@ from .types_gen import (
     BatchCounts,
     Undoing,
     RetryJobResult,
+    ChangedJob,
     JobFilter,
     JobCounts,
     JobCount,
@@ -197,6 +198,7 @@ from .types_gen import (
     decode_batch_counts,
     decode_undoing,
     decode_retry_job_result,
+    decode_changed_job,
     encode_job_filter,
     decode_job_counts,
     decode_job_count,
@@ -1520,7 +1522,7 @@ class Webhooks(Calls):
         request = webhook_pb2.SetWebhookRequest(
             url=url,
             id=None if id is None else convert.not_empty("id", id),
-            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered", "gap", "*"]) for item in convert.items("events", events)],
+            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered", "changed", "gap", "*"]) for item in convert.items("events", events)],
             secret=secret,
             enabled=enabled,
             retry_limit=None if retry_limit is None else convert.whole("retry_limit", retry_limit, 0, 100),
@@ -2243,6 +2245,46 @@ class ClientBase(Calls):
         )
         await self._change(request, job_pb2.ChangeJobPriorityResponse, request_id)
 
+    async def change_job(self, *, job_id: str | None = None, idempotency_key: str | None = None, queue: str | None = None, unique_key: str | None = None, scheduled_at: datetime | None = None, delay: Duration | None = None, priority: Priority | None = None, payload: Any | None = None, note: str | None = None, request_id: str | None = None) -> ChangedJob:
+        """Changes the time, the priority or the payload of a job that has not started. Pass `job_id`, or
+        `idempotency_key`, or `queue` and `unique_key`. All changes take effect together, and the job keeps its
+        ID, keys, tags and flow. The request fails with `WRONG_STATE`, and changes nothing, if a worker has ever
+        fetched the job or it has finished.
+
+        Args:
+            job_id: The ID of the job.
+            idempotency_key: The idempotency key with which the job was enqueued.
+            queue: The queue in which the job was enqueued, even if it has been moved since. It is required
+                with `unique_key`.
+            unique_key: The unique key with which the job was enqueued.
+            scheduled_at: The new time at which the job may run. A time in the past makes it ready now. If
+                the job expires, that period starts again when the job is due.
+            delay: How long the job waits from now on, in seconds. You cannot combine it with `scheduled_at`.
+                The longest allowed duration is 366 days.
+            priority: The new priority. A pending job goes behind the other jobs of that priority.
+            payload: The new payload, which replaces the whole of the old one. You also need the permission
+                to enqueue. It is rejected if the job has ever been held, collects items, records its creator,
+                has steps, or was enqueued by a step.
+            note: An explanation of why you are making the change. It is recorded in the audit log, and its
+                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = job_pb2.ChangeJobRequest(
+            job_id=job_id,
+            idempotency_key=idempotency_key,
+            queue=queue,
+            unique_key=unique_key,
+            scheduled_at=None if scheduled_at is None else convert.timestamp("scheduled_at", scheduled_at),
+            delay_ms=None if delay is None else convert.duration_in("delay", delay, 1000),
+            priority=None if priority is None else convert.one_of("priority", priority, ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"]),
+            payload_json=None if payload is None else convert.optional_json(payload, "payload"),
+            note=note,
+        )
+        response = await self._change(request, job_pb2.ChangeJobResponse, request_id)
+        result: ChangedJob = decode_changed_job(response)
+        return result
+
     async def delete(self, job_id: str, *, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
         """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
         `--erase-within`, which is one hour by default.
@@ -2288,7 +2330,7 @@ class ClientBase(Calls):
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
             queues=None if queues is None else [item for item in convert.items("queues", queues)],
             job_ids=None if job_ids is None else [item for item in convert.items("job_ids", job_ids)],
-            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered", "gap"]) for item in convert.items("types", types)],
+            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "breaker_tripped", "breaker_recovered", "changed", "gap"]) for item in convert.items("types", types)],
             worker_id=worker_id,
             newest_first=newest_first,
             before_seq=None if before is None else convert.whole("before", before, 0, 9007199254740991),
@@ -3964,6 +4006,33 @@ class SyncClientBase(SyncCalls):
                 within an hour.
         """
         return run(self._calls.set_priority(job_id, priority, request_id=request_id))
+
+    def change_job(self, *, job_id: str | None = None, idempotency_key: str | None = None, queue: str | None = None, unique_key: str | None = None, scheduled_at: datetime | None = None, delay: Duration | None = None, priority: Priority | None = None, payload: Any | None = None, note: str | None = None, request_id: str | None = None) -> ChangedJob:
+        """Changes the time, the priority or the payload of a job that has not started. Pass `job_id`, or
+        `idempotency_key`, or `queue` and `unique_key`. All changes take effect together, and the job keeps its
+        ID, keys, tags and flow. The request fails with `WRONG_STATE`, and changes nothing, if a worker has ever
+        fetched the job or it has finished.
+
+        Args:
+            job_id: The ID of the job.
+            idempotency_key: The idempotency key with which the job was enqueued.
+            queue: The queue in which the job was enqueued, even if it has been moved since. It is required
+                with `unique_key`.
+            unique_key: The unique key with which the job was enqueued.
+            scheduled_at: The new time at which the job may run. A time in the past makes it ready now. If
+                the job expires, that period starts again when the job is due.
+            delay: How long the job waits from now on, in seconds. You cannot combine it with `scheduled_at`.
+                The longest allowed duration is 366 days.
+            priority: The new priority. A pending job goes behind the other jobs of that priority.
+            payload: The new payload, which replaces the whole of the old one. You also need the permission
+                to enqueue. It is rejected if the job has ever been held, collects items, records its creator,
+                has steps, or was enqueued by a step.
+            note: An explanation of why you are making the change. It is recorded in the audit log, and its
+                first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.change_job(job_id=job_id, idempotency_key=idempotency_key, queue=queue, unique_key=unique_key, scheduled_at=scheduled_at, delay=delay, priority=priority, payload=payload, note=note, request_id=request_id))
 
     def delete(self, job_id: str, *, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
         """Permanently deletes a job in any state. Its data is erased from the server's files within the time of

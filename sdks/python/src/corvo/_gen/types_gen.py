@@ -43,6 +43,7 @@ __all__ = [
     "Artifact",
     "AwaitedStep",
     "BatchCounts",
+    "ChangedJob",
     "Dependency",
     "Event",
     "HoldInfo",
@@ -2340,6 +2341,29 @@ def decode_retry_job_result(message: job_pb2.RetryJobResponse) -> RetryJobResult
     return RetryJobResult(
         hold_reason=message.hold_reason or None,
         new_job_id=message.new_job_id or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class ChangedJob:
+    """The result of `change_job`.
+
+    Attributes:
+        job_id: The ID of the job.
+        queue: The queue that the job is in.
+        state: The job's state after the change: `scheduled`, `pending` or `held`.
+    """
+
+    job_id: str
+    queue: str
+    state: JobState
+
+
+def decode_changed_job(message: job_pb2.ChangeJobResponse) -> ChangedJob:
+    return ChangedJob(
+        job_id=message.job_id,
+        queue=message.queue,
+        state=convert.enum_word(job_pb2.JobState, "JOB_STATE_", message.state),
     )
 
 

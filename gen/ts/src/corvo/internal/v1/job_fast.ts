@@ -87,6 +87,9 @@ export class JobDocumentReader extends Reader {
   movedIndex = -0;
   movedIndexLo = -0;
   movedIndexHi = -0;
+  changedIndex = -0;
+  changedIndexLo = -0;
+  changedIndexHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -162,6 +165,9 @@ export class JobDocumentReader extends Reader {
     this.movedIndex = 0;
     this.movedIndexLo = 0;
     this.movedIndexHi = 0;
+    this.changedIndex = 0;
+    this.changedIndexLo = 0;
+    this.changedIndexHi = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -887,6 +893,25 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
+        case 360: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2097152) !== 0) this.hasUnknown = true;
+          seen |= 2097152;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.changedIndex = this.changedIndexLo = short >> 2;
+            this.changedIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.changedIndex = this.hi * 4294967296 + this.lo;
+            this.changedIndexLo = this.lo;
+            this.changedIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -998,6 +1023,7 @@ export const JobDocumentTag = {
   retriedAs: 682,
   jobsCommitted: 688,
   movedIndex: 2448,
+  changedIndex: 2880,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -1043,6 +1069,7 @@ export interface JobDocumentInit {
   retriedAs?: string | Uint8Array;
   jobsCommitted?: number;
   movedIndex?: number | bigint;
+  changedIndex?: number | bigint;
 }
 
 let failuresOfJobDocument = 0;
@@ -1095,6 +1122,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.jobsCommitted !== undefined && init.jobsCommitted !== 0) putUint32(w, 688, init.jobsCommitted);
   if (init.undoingResultJson !== undefined && init.undoingResultJson.length > 0) putStringOrBytes(w, 2018, init.undoingResultJson);
   if (init.movedIndex !== undefined && init.movedIndex != 0) putInt64OrBigInt(w, 2448, init.movedIndex);
+  if (init.changedIndex !== undefined && init.changedIndex != 0) putInt64OrBigInt(w, 2880, init.changedIndex);
 }
 
 /** Reads corvo.internal.v1.StepFacts. */
