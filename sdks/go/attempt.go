@@ -189,6 +189,9 @@ func (d *Delivery) addExecution() *steps.Execution {
 		ID: d.ID, Fence: d.Fence, Cursor: d.stepsCursor, Context: d.handlerContext, Cancel: d.leased.Cancel, Host: attempt{d},
 		HasTimeLimit: d.hasTimeLimit(),
 	})
+	if d.spans != nil {
+		e.Trace(d.spans)
+	}
 	d.execution.Store(e)
 	return e
 }
@@ -300,6 +303,12 @@ func (k *keptHandler) call(ctx context.Context, d *Delivery) error {
 	defer k.mu.Unlock()
 	if k.isOver {
 		return errors.New("corvo: middleware has called the handler after returning, so the handler did not run")
+	}
+	if spans, ok := ctx.Value(steps.SpansKey{}).(steps.Spans); ok {
+		d.spans = spans
+		if e := d.execution.Load(); e != nil {
+			e.Trace(spans)
+		}
 	}
 	k.err = errHandlerLeft
 	err := d.unlessShutDown(k.do(ctx, d))

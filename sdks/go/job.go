@@ -33,6 +33,7 @@ type deliveryState struct {
 	worker         *Worker         // nil for a job from Client.Fetch
 	stepsCursor    string          // empty if the job had no steps when it was fetched
 	handlerContext context.Context // is set before the handler starts
+	spans          steps.Spans     // so is this, if middleware traces the handler
 
 	isTrial bool // corvotest.Work runs the job without a server
 

@@ -341,7 +341,7 @@ func (c *stepCall) addChild(start *steps.Start, job NewJob) (err error) {
 	if start.Child, err = job.request(); err != nil {
 		return err
 	}
-	c.job.client.traceOf(c.ctx).addTo(start.Child)
+	c.job.client.traceOf(c.branch.TraceChild(c.ctx, start)).addTo(start.Child)
 	return c.describeInput(start, []any{start.Child.Queue, payloadOf(start.Child)})
 }
 

@@ -198,10 +198,19 @@ func Step[T any](
 	}
 	record, err := c.branch.Call(ctx, c.start, func(ctx context.Context, record *steps.Record) (*corvov1.StepFinish, error) {
 		step := &StepRun{Name: record.Name, Key: record.Key, Attempt: int(record.Failures) + 1, job: c.job}
+		var failure error
+		if spans := c.job.spans; spans != nil {
+			var end func(error)
+			ctx, end = spans.Function(ctx, record)
+			defer func() { end(failure) }()
+		}
 		value, err := callFunction(context.WithValue(ctx, scopeKey{}, &scope{job: c.job, step: step}), step, do, o.timeout)
 		finish := step.newFinish()
 		if err != nil {
 			ending := c.job.checkedOutcome(c.job.worker.applyOnError(c.job, err))
+			if ending.isFailure() {
+				failure = err
+			}
 			c.job.notePause(ending)
 			return finish, describeFailure(finish, ending)
 		}

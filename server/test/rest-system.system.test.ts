@@ -102,6 +102,7 @@ describe("probes and facts", () => {
         "hand_back",
         "fingerprint_fields",
         "call_frames",
+        "step_traces",
       ],
     });
   });

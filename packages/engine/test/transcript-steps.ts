@@ -81,13 +81,20 @@ function write({ bench, given, told }: Tools, jobId: string, words: string[], ar
     suspend: args.has("suspend") ? { count: Number(args.get("suspend")) } : undefined,
     park: args.get("park"),
     furtherSteps: Number(args.get("further") ?? 0),
+    traceparent: args.get("trace"),
   };
   return told(send(update), (bytes) => {
-    const [{ action, error, run, steps, cursor }] = fromBinary(WriteStepsResponseSchema, bytes).results;
+    const [{ action, error, run, steps, cursor, tracedVersion }] = fromBinary(WriteStepsResponseSchema, bytes).results;
     const word = action === StepAction.UNSPECIFIED ? "ok" : StepAction[action].toLowerCase();
     if (error !== undefined) return `${word} ${error.reason}: ${error.message} (${error.field})`;
     writes.set(jobId, { fence, cursor });
-    return [run.length > 0 ? `run ${run}` : word, ...steps.map(showStep)].join(" | ");
+    const parts = [run.length > 0 ? `run ${run}` : word, ...steps.map(showStep)];
+    if (tracedVersion !== undefined) {
+      const isNew = ({ finishedVersion }: StepRecord) => finishedVersion > tracedVersion;
+      const outcomes = listSteps(bench, jobId)!.steps.filter(isNew);
+      parts.push(`trace ${bench.job(jobId)!.request.traceparent} learns [${outcomes.map(({ name }) => name)}]`);
+    }
+    return parts.join(" | ");
   });
 }
 

@@ -14,6 +14,7 @@ import (
 	"context"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/internal/steps"
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
@@ -46,7 +47,7 @@ func WithTracerProvider(provider trace.TracerProvider) Option {
 }
 
 // Middleware runs each handler in a consumer span that is named after the queue and continues the producer's trace. If
-// the handler fails, the span records the error.
+// the handler fails, the span records the error. Each step, wait and child of a workflow also gets a span with its name.
 func Middleware(given ...Option) func(next corvo.HandlerFunc) corvo.HandlerFunc {
 	o := options{provider: otel.GetTracerProvider()}
 	for _, option := range given {
@@ -57,6 +58,7 @@ func Middleware(given ...Option) func(next corvo.HandlerFunc) corvo.HandlerFunc 
 		return func(ctx context.Context, delivery *corvo.Delivery) error {
 			carrier := propagation.MapCarrier{"traceparent": delivery.Traceparent, "tracestate": delivery.Tracestate}
 			ctx = propagation.TraceContext{}.Extract(ctx, carrier)
+			stepSpans := &spans{tracer: tracer, jobID: delivery.ID, root: ctx}
 			ctx, span := tracer.Start(ctx, delivery.Queue+" process", trace.WithSpanKind(trace.SpanKindConsumer),
 				trace.WithAttributes(
 					attribute.String("messaging.system", "corvo"),
@@ -65,12 +67,19 @@ func Middleware(given ...Option) func(next corvo.HandlerFunc) corvo.HandlerFunc 
 					attribute.Int("corvo.attempt", delivery.Attempt),
 				))
 			defer span.End()
-			err := next(ctx, delivery)
+			if delivery.Traceparent == "" {
+				stepSpans.root, stepSpans.newTraceparent = ctx, Traceparent(ctx)
+			}
+			err := next(context.WithValue(ctx, steps.SpansKey{}, stepSpans), delivery)
 			if corvo.IsFailure(err) {
-				span.RecordError(err)
-				span.SetStatus(codes.Error, err.Error())
+				fail(span, err)
 			}
 			return err
 		}
 	}
+}
+
+func fail(span trace.Span, err error) {
+	span.RecordError(err)
+	span.SetStatus(codes.Error, err.Error())
 }

@@ -4,6 +4,7 @@ go 1.27.0
 
 require (
 	corvo.dev/corvo v0.6.0
+	corvo.dev/corvo/gen v0.6.0
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/sdk v1.48.0
 	go.opentelemetry.io/otel/trace v1.48.0
@@ -11,7 +12,6 @@ require (
 
 require (
 	connectrpc.com/connect v1.21.1 // indirect
-	corvo.dev/corvo/gen v0.6.0 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect

@@ -1261,7 +1261,10 @@ type StepUpdate struct {
 	Park string `protobuf:"bytes,7,opt,name=park,proto3" json:"park,omitempty"`
 	// If you start many child jobs over several updates, the number of steps that the later updates will add. This update
 	// is rejected if the total would exceed the limit on steps per job, so that no child job starts needlessly.
-	FurtherSteps  uint32 `protobuf:"varint,8,opt,name=further_steps,json=furtherSteps,proto3" json:"further_steps,omitempty"`
+	FurtherSteps uint32 `protobuf:"varint,8,opt,name=further_steps,json=furtherSteps,proto3" json:"further_steps,omitempty"`
+	// The W3C trace context of the handler's span. A job that has no `traceparent` keeps it, so that its later executions
+	// continue the same trace. Set it only if the server lists the feature `step_traces`.
+	Traceparent   string `protobuf:"bytes,370,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1352,6 +1355,13 @@ func (x *StepUpdate) GetFurtherSteps() uint32 {
 	return 0
 }
 
+func (x *StepUpdate) GetTraceparent() string {
+	if x != nil {
+		return x.Traceparent
+	}
+	return ""
+}
+
 // The parameters of `WriteSteps`.
 type WriteStepsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1436,7 +1446,10 @@ type StepUpdateResult struct {
 	// its backoff, a snooze or a budget. The job's cursor changes when it can run.
 	Run []string `protobuf:"bytes,6,rep,name=run,proto3" json:"run,omitempty"`
 	// If `action` is `resend`, how many milliseconds to wait before you send the update again.
-	RetryAfterMs  uint32 `protobuf:"varint,7,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
+	RetryAfterMs uint32 `protobuf:"varint,7,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
+	// Set if the job has a `traceparent`. No worker has been told of the outcomes with a higher `finished_version`, so
+	// record a span for each wait among them, including those that you read with `ListSteps` after this response.
+	TracedVersion *uint32 `protobuf:"varint,370,opt,name=traced_version,json=tracedVersion,proto3,oneof" json:"traced_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1516,6 +1529,13 @@ func (x *StepUpdateResult) GetRun() []string {
 func (x *StepUpdateResult) GetRetryAfterMs() uint32 {
 	if x != nil {
 		return x.RetryAfterMs
+	}
+	return 0
+}
+
+func (x *StepUpdateResult) GetTracedVersion() uint32 {
+	if x != nil && x.TracedVersion != nil {
+		return *x.TracedVersion
 	}
 	return 0
 }
@@ -2413,7 +2433,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
 	"Suspension\x12#\n" +
 	"\x05count\x18\x02 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00\x88\xc3@R\x05count\x128\n" +
-	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\"\xc3\x02\n" +
+	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\"\xf1\x02\n" +
 	"\n" +
 	"StepUpdate\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x14\n" +
@@ -2423,11 +2443,12 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05start\x18\x05 \x03(\v2\x13.corvo.v1.StepStartB\a\x8a\xb5\x18\x03h\x90NR\x05start\x12.\n" +
 	"\asuspend\x18\x06 \x01(\v2\x14.corvo.v1.SuspensionR\asuspend\x12\x1f\n" +
 	"\x04park\x18\a \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 R\x04park\x12#\n" +
-	"\rfurther_steps\x18\b \x01(\rR\ffurtherSteps\"\xa9\x01\n" +
+	"\rfurther_steps\x18\b \x01(\rR\ffurtherSteps\x12,\n" +
+	"\vtraceparent\x18\xf2\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\vtraceparent\"\xa9\x01\n" +
 	"\x11WriteStepsRequest\x12;\n" +
 	"\aupdates\x18\x01 \x03(\v2\x14.corvo.v1.StepUpdateB\v\x8a\xb5\x18\aP\x01X\x01h\xe8\aR\aupdates\x12)\n" +
 	"\fforce_replay\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\vforceReplay\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x8d\x02\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xcd\x02\n" +
 	"\x10StepUpdateResult\x12,\n" +
 	"\x06action\x18\x01 \x01(\x0e2\x14.corvo.v1.StepActionR\x06action\x12*\n" +
 	"\x05error\x18\x02 \x01(\v2\x14.corvo.v1.FrameErrorR\x05error\x12*\n" +
@@ -2435,7 +2456,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x06cursor\x18\x04 \x01(\tR\x06cursor\x12\x19\n" +
 	"\bhas_more\x18\x05 \x01(\bR\ahasMore\x12\x10\n" +
 	"\x03run\x18\x06 \x03(\tR\x03run\x12.\n" +
-	"\x0eretry_after_ms\x18\a \x01(\rB\b\x8a\xb5\x18\x042\x02msR\fretryAfterMs\"Z\n" +
+	"\x0eretry_after_ms\x18\a \x01(\rB\b\x8a\xb5\x18\x042\x02msR\fretryAfterMs\x12+\n" +
+	"\x0etraced_version\x18\xf2\x02 \x01(\rH\x00R\rtracedVersion\x88\x01\x01B\x11\n" +
+	"\x0f_traced_version\"Z\n" +
 	"\x12WriteStepsResponse\x12<\n" +
 	"\aresults\x18\x01 \x03(\v2\x1a.corvo.v1.StepUpdateResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults:\x06\x9a\xb5\x18\x02\b\x01\"p\n" +
 	"\x10ListStepsRequest\x12\x1d\n" +
@@ -2644,6 +2667,7 @@ func file_corvo_v1_step_proto_init() {
 	file_corvo_v1_worker_proto_init()
 	file_corvo_v1_step_proto_msgTypes[3].OneofWrappers = []any{}
 	file_corvo_v1_step_proto_msgTypes[4].OneofWrappers = []any{}
+	file_corvo_v1_step_proto_msgTypes[8].OneofWrappers = []any{}
 	file_corvo_v1_step_proto_msgTypes[18].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

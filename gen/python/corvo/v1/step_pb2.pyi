@@ -260,7 +260,7 @@ class Suspension(_message.Message):
     def __init__(self, count: _Optional[int] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ...) -> None: ...
 
 class StepUpdate(_message.Message):
-    __slots__ = ("job_id", "fence", "cursor", "finish", "start", "suspend", "park", "further_steps")
+    __slots__ = ("job_id", "fence", "cursor", "finish", "start", "suspend", "park", "further_steps", "traceparent")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     FENCE_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
@@ -269,6 +269,7 @@ class StepUpdate(_message.Message):
     SUSPEND_FIELD_NUMBER: _ClassVar[int]
     PARK_FIELD_NUMBER: _ClassVar[int]
     FURTHER_STEPS_FIELD_NUMBER: _ClassVar[int]
+    TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     fence: int
     cursor: str
@@ -277,7 +278,8 @@ class StepUpdate(_message.Message):
     suspend: Suspension
     park: str
     further_steps: int
-    def __init__(self, job_id: _Optional[str] = ..., fence: _Optional[int] = ..., cursor: _Optional[str] = ..., finish: _Optional[_Iterable[_Union[StepFinish, _Mapping]]] = ..., start: _Optional[_Iterable[_Union[StepStart, _Mapping]]] = ..., suspend: _Optional[_Union[Suspension, _Mapping]] = ..., park: _Optional[str] = ..., further_steps: _Optional[int] = ...) -> None: ...
+    traceparent: str
+    def __init__(self, job_id: _Optional[str] = ..., fence: _Optional[int] = ..., cursor: _Optional[str] = ..., finish: _Optional[_Iterable[_Union[StepFinish, _Mapping]]] = ..., start: _Optional[_Iterable[_Union[StepStart, _Mapping]]] = ..., suspend: _Optional[_Union[Suspension, _Mapping]] = ..., park: _Optional[str] = ..., further_steps: _Optional[int] = ..., traceparent: _Optional[str] = ...) -> None: ...
 
 class WriteStepsRequest(_message.Message):
     __slots__ = ("updates", "force_replay", "validate_only")
@@ -290,7 +292,7 @@ class WriteStepsRequest(_message.Message):
     def __init__(self, updates: _Optional[_Iterable[_Union[StepUpdate, _Mapping]]] = ..., force_replay: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class StepUpdateResult(_message.Message):
-    __slots__ = ("action", "error", "steps", "cursor", "has_more", "run", "retry_after_ms")
+    __slots__ = ("action", "error", "steps", "cursor", "has_more", "run", "retry_after_ms", "traced_version")
     ACTION_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     STEPS_FIELD_NUMBER: _ClassVar[int]
@@ -298,6 +300,7 @@ class StepUpdateResult(_message.Message):
     HAS_MORE_FIELD_NUMBER: _ClassVar[int]
     RUN_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
+    TRACED_VERSION_FIELD_NUMBER: _ClassVar[int]
     action: StepAction
     error: _worker_pb2.FrameError
     steps: _containers.RepeatedCompositeFieldContainer[StepRecord]
@@ -305,7 +308,8 @@ class StepUpdateResult(_message.Message):
     has_more: bool
     run: _containers.RepeatedScalarFieldContainer[str]
     retry_after_ms: int
-    def __init__(self, action: _Optional[_Union[StepAction, str]] = ..., error: _Optional[_Union[_worker_pb2.FrameError, _Mapping]] = ..., steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., has_more: _Optional[bool] = ..., run: _Optional[_Iterable[str]] = ..., retry_after_ms: _Optional[int] = ...) -> None: ...
+    traced_version: int
+    def __init__(self, action: _Optional[_Union[StepAction, str]] = ..., error: _Optional[_Union[_worker_pb2.FrameError, _Mapping]] = ..., steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., has_more: _Optional[bool] = ..., run: _Optional[_Iterable[str]] = ..., retry_after_ms: _Optional[int] = ..., traced_version: _Optional[int] = ...) -> None: ...
 
 class WriteStepsResponse(_message.Message):
     __slots__ = ("results",)

@@ -449,6 +449,7 @@ export function checkStepUpdate<O, V>(r: StepUpdateReader, c: FieldChecker<O, V>
   if (r.startCount > 0 && (v = c.list(r.startCount, 0, "start", StepUpdateRules.start)) !== undefined) return v;
   if (r.hasSuspend && (v = checkSuspension(sharedSuspension.read(buf, r.suspendStart, r.suspendEnd), c, o)) !== undefined) return c.within("suspend", v);
   if (r.parkEnd > r.parkStart && (v = c.text(buf, r.parkStart, r.parkEnd, "park", StepUpdateRules.park, o)) !== undefined) return v;
+  if (r.traceparentEnd > r.traceparentStart && (v = c.text(buf, r.traceparentStart, r.traceparentEnd, "traceparent", StepUpdateRules.traceparent, o)) !== undefined) return v;
   return undefined;
 }
 

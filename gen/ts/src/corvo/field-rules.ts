@@ -1022,6 +1022,7 @@ export const StepUpdateRules = /*@__PURE__*/ (() => ({
   finish: { ...noRules, maxItems: 10000 },
   start: { ...noRules, maxItems: 10000 },
   park: { ...noRules, truncateBytes: 4096 },
+  traceparent: { ...noRules, maxLength: 64 },
 }))();
 
 export const BackedUpJobRules = /*@__PURE__*/ (() => ({

@@ -1919,6 +1919,7 @@ export interface StepUpdateResult {
   has_more?: boolean;
   run?: string[];
   retry_after_ms?: number;
+  traced_version?: number;
 }
 
 export interface StepRecord {

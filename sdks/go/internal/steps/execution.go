@@ -6,6 +6,7 @@
 //   - updates.go turns the calls into updates, and applies the server's replies
 //   - stay.go decides how long a job that waits stays on its worker
 //   - link.go sends the updates of a worker's jobs
+//   - spans.go reports functions, children and waits to tracing middleware
 //   - cache.go keeps records between the executions of a job
 //
 // The handler stays on the worker's goroutine, and the loop has a goroutine of its own. A plain job has no execution at all.
@@ -103,6 +104,7 @@ type Execution struct {
 	running  int              // functions
 	stay     stay
 	outbox
+	tracing
 
 	returned    error // by the handler
 	hasFailed   bool  // a branch has returned an ordinary error, which explains unreached records better than other code does

@@ -101,6 +101,8 @@ type reply struct {
 	records     []*Record // in the order of their changes
 	cursor      string
 	isRestarted bool // the records replace all earlier ones
+
+	tracedVersion *uint32
 }
 
 // exchange sends an update, and reads the records that did not fit into its result. A branch must see all of them or none,
@@ -112,8 +114,12 @@ func (l *Link) exchange(ctx context.Context, update *corvov1.StepUpdate) reply {
 			start.FingerprintFields = ""
 		}
 	}
+	if update.Traceparent != "" && !l.Supports("step_traces") {
+		update.Traceparent = ""
+	}
 	result, err := l.update(ctx, update)
 	r := reply{action: result.Action, err: err, run: result.Run, records: result.Steps, cursor: result.Cursor}
+	r.tracedVersion = result.TracedVersion
 	if err != nil || !result.HasMore || r.action != corvov1.StepAction_STEP_ACTION_UNSPECIFIED {
 		return r
 	}
@@ -133,6 +139,6 @@ func (l *Link) exchange(ctx context.Context, update *corvov1.StepUpdate) reply {
 	if !rest.isRestarted {
 		rest.records, rest.isRestarted = append(r.records, rest.records...), r.isRestarted
 	}
-	rest.run = r.run
+	rest.run, rest.tracedVersion = r.run, r.tracedVersion
 	return rest
 }

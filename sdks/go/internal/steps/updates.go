@@ -126,6 +126,9 @@ func (e *Execution) send(update *corvov1.StepUpdate) (run []string) {
 	update.Finish = slices.Clone(e.finishes[:fitting(e, e.finishes)])
 	e.finishes = e.finishes[len(update.Finish):]
 	e.sending, e.noticed, e.hasUndelivered = update, "", e.hasUndelivered && len(e.finishes) > 0
+	if e.spans != nil {
+		update.Traceparent = e.spans.NewTraceparent()
+	}
 	var r reply
 	e.unlocked(func() {
 		e.job.FlushOutput(e.lease)
@@ -170,6 +173,7 @@ func (e *Execution) apply(r reply) {
 		e.history.put(record)
 		e.noteOutcome(record)
 	}
+	e.traceRecords(r.records, r.tracedVersion)
 	e.isSuspended = r.action == corvov1.StepAction_STEP_ACTION_SUSPENDED
 	if e.isSuspended || r.action == corvov1.StepAction_STEP_ACTION_STOP {
 		e.stop(ErrInterrupted)

@@ -1,9 +1,8 @@
 // Continues traces across jobs, if the application uses OpenTelemetry.
 import type { EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { FetchedJob } from "./fetched-job.gen.js";
+import type { Span } from "@opentelemetry/api";
 
-type Api = typeof import("@opentelemetry/api");
-type Span = import("@opentelemetry/api").Span;
+export type Api = typeof import("@opentelemetry/api");
 const apiKey = Symbol.for("opentelemetry.js.api.1");
 const spanKey = Symbol.for("OpenTelemetry Context Key SPAN");
 /** The server rejects a longer `tracestate`, and a trace must never make an enqueue fail. */
@@ -13,8 +12,8 @@ let loaded: Promise<Api | undefined> | undefined;
 /** Whether the program has set up OpenTelemetry, which is an optional peer dependency. */
 export const isTracing = (): boolean => apiKey in globalThis;
 
-function openTelemetry(): Promise<Api | undefined> | undefined {
-  if (!isTracing()) return undefined;
+/** Loads the API, unless the package is missing. */
+export function openTelemetry(): Promise<Api | undefined> {
   loaded ??= load();
   return loaded;
 }
@@ -34,11 +33,21 @@ async function load(): Promise<Api | undefined> {
  */
 export function traced(jobs: EnqueueRequest[]): EnqueueRequest[] {
   const globals = globalThis as { [apiKey]?: { context?: { active(): { getValue(key: symbol): unknown } } } };
-  const active = (globals[apiKey]?.context?.active().getValue(spanKey) as Span | undefined)?.spanContext();
-  if (active === undefined || /^0*$/.test(active.traceId)) return jobs;
+  return tracedBy(globals[apiKey]?.context?.active().getValue(spanKey) as Span | undefined, jobs);
+}
 
-  const traceparent = `00-${active.traceId}-${active.spanId}-${active.traceFlags.toString(16).padStart(2, "0")}`;
-  const tracestate = active.traceState?.serialize() ?? "";
+/** Returns the W3C trace context of a span, or an empty string if it has none. */
+export function traceparentOf(span: Span | undefined): string {
+  const context = span?.spanContext();
+  if (context === undefined || /^0*$/.test(context.traceId)) return "";
+  return `00-${context.traceId}-${context.spanId}-${context.traceFlags.toString(16).padStart(2, "0")}`;
+}
+
+/** Gives the trace context of a span to the jobs that have none. */
+export function tracedBy(span: Span | undefined, jobs: EnqueueRequest[]): EnqueueRequest[] {
+  const traceparent = traceparentOf(span);
+  if (traceparent === "") return jobs;
+  const tracestate = span?.spanContext().traceState?.serialize() ?? "";
   for (const job of jobs) {
     if (job.traceparent !== "") continue;
     job.traceparent = traceparent;
@@ -46,40 +55,4 @@ export function traced(jobs: EnqueueRequest[]): EnqueueRequest[] {
     if (job.requestId === "" && tracestate.length <= tracestateCharsMax) job.codeqTraceState ||= tracestate;
   }
   return jobs;
-}
-
-/** Runs a handler inside a span that continues the job's trace. */
-export async function inTrace<T>(job: FetchedJob, run: () => T | Promise<T>): Promise<T> {
-  const loading = openTelemetry();
-  const api = loading === undefined ? undefined : await loading;
-  if (api === undefined) return await run();
-  const [, traceId, spanId, flags] = job.traceparent.split("-");
-  const parent =
-    flags === undefined
-      ? api.ROOT_CONTEXT
-      : api.trace.setSpanContext(api.ROOT_CONTEXT, {
-          traceId,
-          spanId,
-          traceFlags: Number.parseInt(flags, 16),
-          traceState: job.tracestate === "" ? undefined : api.createTraceState(job.tracestate),
-          isRemote: true,
-        });
-  const attributes = {
-    "messaging.system": "corvo",
-    "messaging.destination.name": job.queue,
-    "messaging.message.id": job.id,
-    "corvo.attempt": job.attempt,
-  };
-  const span = api.trace
-    .getTracer("@corvo/sdk")
-    .startSpan(`${job.queue} process`, { kind: api.SpanKind.CONSUMER, attributes }, parent);
-  try {
-    return await api.context.with(api.trace.setSpan(parent, span), run);
-  } catch (thrown) {
-    span.recordException(thrown instanceof Error ? thrown : String(thrown));
-    span.setStatus({ code: api.SpanStatusCode.ERROR });
-    throw thrown;
-  } finally {
-    span.end();
-  }
 }

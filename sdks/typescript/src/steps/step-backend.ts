@@ -84,7 +84,7 @@ export class StepBackend {
   }
 
   /** Resolves with true if the server lists a feature. Never rejects. */
-  async supports(feature: "hand_back" | "fingerprint_fields"): Promise<boolean> {
+  async supports(feature: "hand_back" | "fingerprint_fields" | "step_traces"): Promise<boolean> {
     if (this.supported.has(feature)) return true;
     if (this.features === undefined || this.features.untilMs < performance.now()) {
       const info = this.request((options) => this.client.rpc.worker.getServerInfo({}, options));

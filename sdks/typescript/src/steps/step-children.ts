@@ -5,7 +5,6 @@ import { checkedList, checkedType } from "../gen/conversions.js";
 import type { AnyJob } from "../jobs/job.js";
 import { enqueueOptionNames } from "../jobs/job-options.gen.js";
 import { checked, enqueueRequest, payloadText } from "../jobs/requests.js";
-import { traced } from "../jobs/trace.js";
 import type { Child, ChildOptions, StartOptions } from "./step-api.js";
 import { Call, makeCall, resultOf } from "./step-call.js";
 import { wait } from "./step-calls.js";
@@ -57,9 +56,12 @@ async function startOf(
   const { detached = false, attached = false, ...options } = given;
   checkedType("detached", detached, "boolean");
   checkedType("attached", attached, "boolean");
-  const [child] = traced([enqueueRequest(job, payload, options)]);
+  const child = enqueueRequest(job, payload, options);
   // A child that exists must not be rejected by a schema that has changed since.
-  if (!call.execution.journal.records.byName.has(name)) await checked(job, child);
+  if (!call.execution.journal.records.byName.has(name)) {
+    await checked(job, child);
+    call.execution.host.spans?.startChild(name, kind, child);
+  }
   return call.startOf(kind, {
     name,
     child,

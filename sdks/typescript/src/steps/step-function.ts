@@ -85,7 +85,9 @@ export class StepFunction {
   async run(record: StepRecord): Promise<Finish | Mistake> {
     const step = new RunningStep(this.host, record);
     if (record.runs > 1) this.host.openOutput().restart(record.name);
-    const ending = await this.context.runInAsyncScope(this.call, this, step).then(
+    const { spans } = this.host;
+    const call = () => (spans ? spans.inFunction(record, () => this.call(step)) : this.call(step));
+    const ending = await this.context.runInAsyncScope(call).then(
       (result) => this.onResult(result),
       async (thrown) => this.onError(await this.host.askOnError(thrown), step),
     );

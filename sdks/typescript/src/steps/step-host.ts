@@ -4,12 +4,14 @@ import type { HasOutput } from "../core/job-output.js";
 import type { FetchedJob } from "../jobs/fetched-job.gen.js";
 import type { LimitReport } from "../jobs/limit-reports.js";
 import type { Ending, Verdict } from "../jobs/outcome.js";
+import type { Spans } from "./spans.js";
 import type { StepBackend } from "./step-backend.js";
 import type { Branch } from "./step-turns.js";
 
 export interface StepHost extends HasOutput {
   readonly job: FetchedJob;
   readonly backend: StepBackend;
+  readonly spans: Spans | undefined;
   readonly stoppedBy: CorvoError | undefined;
   readonly lostBy: CorvoError | undefined;
   readonly verdictOnStop: Verdict | undefined;

@@ -79,21 +79,23 @@ export class Journal {
     const { host } = this;
     update.jobId = host.job.id;
     update.fence = BigInt(host.job.fence);
+    if (host.spans?.newTraceparent && (await host.backend.supports("step_traces")))
+      update.traceparent = host.spans.newTraceparent;
     update.cursor = this.records.cursor;
     const isWanted = () => !host.lostBy && !(host.verdictOnStop && update.start?.length);
     const reply = await host.backend.write(update, bytes, isWanted);
     // The records of a parked job are not needed, and may already belong to its next execution.
     if (update.park || reply.action === StepAction.LEASE_LOST) return reply;
-    this.apply(reply);
+    this.apply(reply, reply.tracedVersion);
     if (reply.hasMore && reply.action === StepAction.UNSPECIFIED) {
-      await this.list();
+      await this.list(reply.tracedVersion);
       // A read may come from a node that is behind, whereas an update reflects every earlier write.
       reply.action = (await this.write({})).action;
     }
     return reply;
   }
 
-  private async list(): Promise<void> {
+  private async list(tracedVersion: number | undefined): Promise<void> {
     const { job, backend } = this.host;
     for (let hasMore = true; hasMore;) {
       const page = await backend.list(job.id, this.records.cursor);
@@ -103,14 +105,15 @@ export class Journal {
           throw new CorvoError("The job's steps were replaced.", { code: "aborted", reason: "BEHIND" });
         this.records = new Records();
       }
-      this.apply(page);
+      this.apply(page, tracedVersion);
       hasMore = page.hasMore;
     }
   }
 
-  private apply(changes: Changes): void {
+  private apply(changes: Changes, tracedVersion: number | undefined): void {
     this.records.apply(changes);
     for (const record of changes.steps) {
+      this.host.spans?.onRecord(record, tracedVersion);
       if (!hasOutcome(record)) continue;
       this.starts.delete(record.name);
       this.onOutcome(record);

@@ -6,7 +6,8 @@ import { jsonText } from "../core/json.js";
 import type { FetchedJob } from "../jobs/fetched-job.gen.js";
 import { Outcome, type Verdict, verdictOnOutcome, verdictOnResult } from "../jobs/outcome.js";
 import { requireSame, type StandardSchema, validated } from "../jobs/schema.js";
-import { inTrace, isTracing } from "../jobs/trace.js";
+import { isTracing, openTelemetry } from "../jobs/trace.js";
+import { Spans } from "../steps/spans.js";
 import { failedStepsOf, meaningOf } from "../steps/step-errors.js";
 import { Execution } from "../steps/step-execution.js";
 import type { Delivery } from "./delivery.js";
@@ -28,6 +29,8 @@ export function attempt(
 
 async function attemptInScope(delivery: Delivery, middleware: readonly Middleware[]): Promise<Verdict> {
   const { handling } = delivery;
+  const api = isTracing() && (await openTelemetry());
+  if (api) delivery.spans = new Spans(api, delivery.job);
   if (delivery.job.stepsCursor !== "") {
     delivery.execution = new Execution(delivery);
     await delivery.execution.load();
@@ -35,7 +38,7 @@ async function attemptInScope(delivery: Delivery, middleware: readonly Middlewar
   }
   try {
     // Most attempts need no wrapper, and each one costs promises.
-    const isPlain = handling && !handling.schema && middleware.length === 0 && !isTracing();
+    const isPlain = handling && !handling.schema && middleware.length === 0 && !api;
     const result = await (isPlain ? delivery.run(handling.handler) : runWrapped(delivery, middleware));
     return delivery.execution?.halt ?? verdictOnResult(result);
   } catch (thrown) {
@@ -69,9 +72,9 @@ function runWrapped(delivery: Delivery, middleware: readonly Middleware[]): Prom
       if (delivery.isShuttingDown && !meaningOf(thrown)) cutOff = { thrown };
       throw thrown;
     });
-  return inTrace(delivery.job, () =>
-    through(middleware, delivery.job, handle).finally(() => cutOff && Promise.reject(cutOff.thrown)),
-  );
+  const run = async () =>
+    through(middleware, delivery.job, handle).finally(() => cutOff && Promise.reject(cutOff.thrown));
+  return delivery.spans ? delivery.spans.inHandler(run) : run();
 }
 
 async function validateAndHandle(delivery: Delivery): Promise<unknown> {

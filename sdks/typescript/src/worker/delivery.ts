@@ -9,6 +9,7 @@ import { describe } from "../jobs/failure.js";
 import type { LeaseStatus, StopCause } from "../jobs/heartbeat-result.js";
 import { type LimitReport, withCharge, withPause } from "../jobs/limit-reports.js";
 import type { Ending, Verdict } from "../jobs/outcome.js";
+import type { Spans } from "../steps/spans.js";
 import type { StepBackend } from "../steps/step-backend.js";
 import { Call, makeCall } from "../steps/step-call.js";
 import { meaningOf } from "../steps/step-errors.js";
@@ -45,6 +46,8 @@ export class Delivery implements Holder, StepHost {
   handling: Handling | undefined;
   /** Undefined unless the job uses steps. */
   execution: Execution | undefined;
+  /** Undefined unless the application uses OpenTelemetry. */
+  spans: Spans | undefined;
   /** Undefined unless the job writes output. */
   output: Output | undefined;
   /** Why its signal has fired. */

@@ -19,6 +19,7 @@ const featureLevels: Record<string, number> = {
   hand_back: 2,
   fingerprint_fields: 2,
   call_frames: 2,
+  step_traces: 2,
 };
 
 function featuresAt(level: number): string[] {

@@ -461,8 +461,10 @@ type WorkflowFacts struct {
 	WaitsToEnd bool `protobuf:"varint,220,opt,name=waits_to_end,json=waitsToEnd,proto3" json:"waits_to_end,omitempty"`
 	// The signals whose last wait, in an earlier iteration, has timed out.
 	TimedOutSignals []string `protobuf:"bytes,221,rep,name=timed_out_signals,json=timedOutSignals,proto3" json:"timed_out_signals,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The job's version when its worker last wrote steps. It is kept only for a job that belongs to a trace.
+	TracedVersion uint32 `protobuf:"varint,370,opt,name=traced_version,json=tracedVersion,proto3" json:"traced_version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WorkflowFacts) Reset() {
@@ -556,6 +558,13 @@ func (x *WorkflowFacts) GetTimedOutSignals() []string {
 		return x.TimedOutSignals
 	}
 	return nil
+}
+
+func (x *WorkflowFacts) GetTracedVersion() uint32 {
+	if x != nil {
+		return x.TracedVersion
+	}
+	return 0
 }
 
 // The workers that have handed a workflow back, because its steps do not fit their code.
@@ -1936,7 +1945,7 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x0ejobs_committed\x18V \x01(\rR\rjobsCommitted\x12 \n" +
 	"\vmoved_index\x18\xb2\x02 \x01(\x04R\n" +
 	"movedIndex\x12$\n" +
-	"\rchanged_index\x18\xe8\x02 \x01(\x04R\fchangedIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xb5\x02\n" +
+	"\rchanged_index\x18\xe8\x02 \x01(\x04R\fchangedIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xdd\x02\n" +
 	"\rWorkflowFacts\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\rR\x06reason\x12!\n" +
 	"\ffailed_steps\x18\x02 \x03(\tR\vfailedSteps\x12\x10\n" +
@@ -1949,7 +1958,8 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"earlierPin\x12!\n" +
 	"\fwaits_to_end\x18\xdc\x01 \x01(\bR\n" +
 	"waitsToEnd\x12+\n" +
-	"\x11timed_out_signals\x18\xdd\x01 \x03(\tR\x0ftimedOutSignals\"\x98\x01\n" +
+	"\x11timed_out_signals\x18\xdd\x01 \x03(\tR\x0ftimedOutSignals\x12&\n" +
+	"\x0etraced_version\x18\xf2\x02 \x01(\rR\rtracedVersion\"\x98\x01\n" +
 	"\tHandBacks\x12=\n" +
 	"\aworkers\x18\x01 \x03(\v2#.corvo.internal.v1.HandBacks.WorkerR\aworkers\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x1a4\n" +

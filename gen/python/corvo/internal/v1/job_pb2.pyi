@@ -97,7 +97,7 @@ class JobDocument(_message.Message):
     def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., codeq_error: _Optional[bytes] = ..., codeq_result_json: _Optional[bytes] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., totals: _Optional[bytes] = ..., ending: _Optional[int] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., undoing_result_json: _Optional[bytes] = ..., retried_as: _Optional[bytes] = ..., jobs_committed: _Optional[int] = ..., moved_index: _Optional[int] = ..., changed_index: _Optional[int] = ...) -> None: ...
 
 class WorkflowFacts(_message.Message):
-    __slots__ = ("reason", "failed_steps", "ack", "holds", "has_undone", "ignores_pins", "earlier_pin", "waits_to_end", "timed_out_signals")
+    __slots__ = ("reason", "failed_steps", "ack", "holds", "has_undone", "ignores_pins", "earlier_pin", "waits_to_end", "timed_out_signals", "traced_version")
     REASON_FIELD_NUMBER: _ClassVar[int]
     FAILED_STEPS_FIELD_NUMBER: _ClassVar[int]
     ACK_FIELD_NUMBER: _ClassVar[int]
@@ -107,6 +107,7 @@ class WorkflowFacts(_message.Message):
     EARLIER_PIN_FIELD_NUMBER: _ClassVar[int]
     WAITS_TO_END_FIELD_NUMBER: _ClassVar[int]
     TIMED_OUT_SIGNALS_FIELD_NUMBER: _ClassVar[int]
+    TRACED_VERSION_FIELD_NUMBER: _ClassVar[int]
     reason: int
     failed_steps: _containers.RepeatedScalarFieldContainer[str]
     ack: bytes
@@ -116,7 +117,8 @@ class WorkflowFacts(_message.Message):
     earlier_pin: str
     waits_to_end: bool
     timed_out_signals: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, reason: _Optional[int] = ..., failed_steps: _Optional[_Iterable[str]] = ..., ack: _Optional[bytes] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., has_undone: _Optional[bool] = ..., ignores_pins: _Optional[bool] = ..., earlier_pin: _Optional[str] = ..., waits_to_end: _Optional[bool] = ..., timed_out_signals: _Optional[_Iterable[str]] = ...) -> None: ...
+    traced_version: int
+    def __init__(self, reason: _Optional[int] = ..., failed_steps: _Optional[_Iterable[str]] = ..., ack: _Optional[bytes] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., has_undone: _Optional[bool] = ..., ignores_pins: _Optional[bool] = ..., earlier_pin: _Optional[str] = ..., waits_to_end: _Optional[bool] = ..., timed_out_signals: _Optional[_Iterable[str]] = ..., traced_version: _Optional[int] = ...) -> None: ...
 
 class HandBacks(_message.Message):
     __slots__ = ("workers", "reason")

@@ -2424,6 +2424,8 @@ export class StepUpdateReader extends Reader {
   parkStart = 0;
   parkEnd = 0;
   furtherSteps = -0;
+  traceparentStart = 0;
+  traceparentEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -2445,6 +2447,8 @@ export class StepUpdateReader extends Reader {
     this.parkStart = 0;
     this.parkEnd = 0;
     this.furtherSteps = 0;
+    this.traceparentStart = 0;
+    this.traceparentEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -2460,6 +2464,7 @@ export class StepUpdateReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -2615,6 +2620,30 @@ export class StepUpdateReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 370: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.traceparentEnd !== 0) this.hasUnknown = true;
+          this.traceparentStart = pos;
+          this.traceparentEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -2635,6 +2664,9 @@ export class StepUpdateReader extends Reader {
   get parkBytes(): Uint8Array { return bytesAt(this.buf, this.parkStart, this.parkEnd); }
   get park(): string { return textAt(this.buf, this.parkStart, this.parkEnd); }
   get hasPark(): boolean { return this.parkEnd > this.parkStart; }
+  get traceparentBytes(): Uint8Array { return bytesAt(this.buf, this.traceparentStart, this.traceparentEnd); }
+  get traceparent(): string { return textAt(this.buf, this.traceparentStart, this.traceparentEnd); }
+  get hasTraceparent(): boolean { return this.traceparentEnd > this.traceparentStart; }
 }
 
 /** Tags of corvo.v1.StepUpdate for the put functions. */
@@ -2647,6 +2679,7 @@ export const StepUpdateTag = {
   suspend: 50,
   park: 58,
   furtherSteps: 64,
+  traceparent: 2962,
 } as const;
 
 /** What `encodeStepUpdate` writes. What is absent or zero is not written. */
@@ -2659,6 +2692,7 @@ export interface StepUpdateInit {
   suspend?: SuspensionInit;
   park?: string | Uint8Array;
   furtherSteps?: number;
+  traceparent?: string | Uint8Array;
 }
 
 let finishOfStepUpdate = 0;
@@ -2690,6 +2724,7 @@ export function encodeStepUpdate(w: Writer, init: StepUpdateInit): void {
   }
   if (init.park !== undefined && init.park.length > 0) putStringOrBytes(w, 58, init.park);
   if (init.furtherSteps !== undefined && init.furtherSteps !== 0) putUint32(w, 64, init.furtherSteps);
+  if (init.traceparent !== undefined && init.traceparent.length > 0) putStringOrBytes(w, 2962, init.traceparent);
 }
 
 /** Reads corvo.v1.WriteStepsRequest. */
@@ -2848,6 +2883,8 @@ export class StepUpdateResultReader extends Reader {
   runStart: Int32Array<ArrayBuffer> = noItems;
   runEnd: Int32Array<ArrayBuffer> = noItems;
   retryAfterMs = -0;
+  tracedVersion = -0;
+  hasTracedVersion = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -2864,6 +2901,8 @@ export class StepUpdateResultReader extends Reader {
     this.hasMore = false;
     this.runCount = 0;
     this.retryAfterMs = 0;
+    this.tracedVersion = 0;
+    this.hasTracedVersion = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -2879,6 +2918,7 @@ export class StepUpdateResultReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
@@ -3010,6 +3050,28 @@ export class StepUpdateResultReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 370: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.tracedVersion = b;
+          } else {
+            this.pos = pos;
+            this.tracedVersion = this.varint32();
+            pos = this.pos;
+          }
+          this.hasTracedVersion = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -3034,6 +3096,7 @@ export const StepUpdateResultTag = {
   hasMore: 40,
   run: 50,
   retryAfterMs: 56,
+  tracedVersion: 2960,
 } as const;
 
 /** What `encodeStepUpdateResult` writes. What is absent or zero is not written. */
@@ -3045,6 +3108,7 @@ export interface StepUpdateResultInit {
   hasMore?: boolean;
   run?: readonly (string | Uint8Array)[];
   retryAfterMs?: number;
+  tracedVersion?: number;
 }
 
 let errorOfStepUpdateResult = 0;
@@ -3068,6 +3132,7 @@ export function encodeStepUpdateResult(w: Writer, init: StepUpdateResultInit): v
   if (init.hasMore !== undefined && init.hasMore) putBool(w, 40, init.hasMore);
   if (init.run !== undefined) for (const one of init.run) putStringOrBytes(w, 50, one);
   if (init.retryAfterMs !== undefined && init.retryAfterMs !== 0) putUint32(w, 56, init.retryAfterMs);
+  if (init.tracedVersion !== undefined) putUint32(w, 2960, init.tracedVersion);
 }
 
 /** Reads corvo.v1.WriteStepsResponse. */

@@ -44,6 +44,7 @@ import { enqueuesChild, type StoredStep } from "./records.js";
 import { archivedWorkflow, type History, insertSteps, liveWorkflow } from "./restore.js";
 import { finishedRefusal, liveRetryRefusal, reopenedSteps, replacedRefusal } from "./retry.js";
 import { endingOf, findOrAddRun, findRun, stepTable, undosOf, undoTable } from "./tables.js";
+import { advanceTrace } from "./traces.js";
 import { insertUndo } from "./undos.js";
 
 /** What a new job takes over from a finished one. Each step has its stored bytes. */
@@ -200,6 +201,7 @@ function addCopies(s: State, row: number, { steps, undos }: Copies, results: Uin
     return enqueuesChild(step) ? Buffer.concat([bytes, ofEarlierChild(step)]) : bytes;
   });
   insertSteps(run, copied);
+  advanceTrace(s, row);
   for (const [i, text] of resultsOfUndos({ steps, undos }).entries()) copy(text, results[steps.length + i]);
   for (const bytes of undos) {
     const reference = references.get(textOf(decode(StoredUndoSchema, bytes).resultJson));

@@ -38,6 +38,7 @@ import { currentCursor, putChanges } from "./read.js";
 import { addStep, findStep, readStep } from "./records.js";
 import { isAboutToBeStopped } from "./stopping.js";
 import { findJournal, findOrAddRun, type Run, type Step } from "./tables.js";
+import { adoptTrace, advanceTrace } from "./traces.js";
 import { type Finish, readFinishes, readStarts, type Start, updateRefusal } from "./update.js";
 import { startWait } from "./waits.js";
 
@@ -53,12 +54,14 @@ interface Update {
   mistake: string;
   /** What the job has no memory for, or 0. Its `starts` are left out then. */
   unmetNeed: number;
+  traceparent?: Uint8Array;
 }
 
 /** What the worker has to do. */
 interface Reply {
   action?: StepAction;
   run?: string[];
+  tracedVersion?: number;
 }
 
 const requestReader = new WriteStepsRequestReader();
@@ -75,15 +78,17 @@ export function writeSteps(s: State, c: Command): undefined {
       break;
     }
     const update = admitUpdate(s, r.buf, r.updatesStart[i], r.updatesEnd[i]);
-    const reply = isRefusal(update) ? {} : applyUpdate(s, update, Boolean(r.forceReplay));
+    const reply: Reply = isRefusal(update) ? {} : applyUpdate(s, update, Boolean(r.forceReplay));
+    const hasRecords = !isRefusal(update) && update.row >= 0 && s.jobs.state(update.row) !== 0;
+    // A worker that parks its job does not read the records.
+    if (hasRecords && update.mistake === "") reply.tracedVersion = advanceTrace(s, update.row);
     s.tenant = tenant;
     if (!s.needsResponse) continue;
     const at = beginMessage(out, WriteStepsResponseTag.results, 100);
     if (isRefusal(update)) putRejectedUpdate(out, update);
     else {
       encodeStepUpdateResult(out, reply);
-      if (update.row >= 0 && s.jobs.state(update.row) !== 0)
-        putChanges(s, update.row, update.cursor, update.finishes.length + update.starts.length);
+      if (hasRecords) putChanges(s, update.row, update.cursor, update.finishes.length + update.starts.length);
     }
     endMessage(out, at);
   }
@@ -110,6 +115,7 @@ function admitUpdate(s: State, buf: Uint8Array, start: number, end: number): Upd
       suspendFor: suspension ? suspension.count || 1 : 0,
       mistake,
       unmetNeed: need,
+      traceparent: r.hasTraceparent ? r.traceparentBytes : undefined,
     };
     const refusal = updateRefusal(s, row, update.finishes, update.starts, r.furtherSteps);
     return refusal ?? (suspension && mayStart && need === 0 ? applyReports(s, row, suspension) : undefined) ?? update;
@@ -153,6 +159,7 @@ function applyUpdate(s: State, update: Update, forcesReplay: boolean): Reply {
   if (update.unmetNeed !== 0) awaitMemory(s, row, update.unmetNeed);
   // A whole backlog can wait to start, so such a job gets no journal.
   if (mistake === "" && memoryNeedOf(s.jobs, row) !== 0 && !findJournal(s, row)) return { action: StepAction.STOP };
+  if (update.traceparent) adoptTrace(s, row, update.traceparent);
   const isUpToDate = update.suspendFor > 0 && update.cursor === currentCursor(s, row);
   const run: Run = { ...findOrAddRun(s, row), isByWorker: true };
   const finished = applyFinishes(run, finishes);

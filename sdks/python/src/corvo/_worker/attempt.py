@@ -3,7 +3,7 @@
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
-from contextlib import AbstractAsyncContextManager, AbstractContextManager, suppress
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext, suppress
 from functools import partial
 from typing import Any
 
@@ -12,8 +12,9 @@ from .._core.threads import is_collected, running_loop, running_task
 from .._jobs.failures import outcome_in
 from .._jobs.job import JobDefinition, OnError
 from .._jobs.outcome import Cancel, Continue, Discard, Done, Failed, Hold, Outcome
-from .._jobs.trace import in_trace
+from .._jobs.trace import open_telemetry
 from ..steps.context import StepContext, current_job
+from ..steps.spans import Spans
 from .delivery import Job, SyncJob
 
 Next = Callable[[], Coroutine[Any, Any, Any]]
@@ -76,7 +77,9 @@ async def _replay_nothing(context: StepContext, outcome: Outcome) -> None:
 async def _outcome_of(job: Job[Any, Any], step: Next) -> Outcome:
     context, task = job._context, running_task()
     try:
-        with in_trace(job, context.worker_span):
+        if api := open_telemetry():
+            context.spans = Spans(api, context.job)
+        with context.spans.in_handler(context.worker_span) if context.spans else nullcontext():
             try:
                 return Done(await step())
             except (Outcome, Interrupted) as raised:  # The span must not take them for errors.

@@ -389,7 +389,7 @@ class Steps:
             self._describe_input(start, [queue, values])
             for part, value in zip(parts, values, strict=True):
                 self._describe_input(part, [part.child.queue, value])
-        records = await self._enter(start, partial(Call, parts=parts))
+        records = await self._records(start, parts)
         if failed := [one for one in records if one.state == pb.STEP_STATE_FAILED]:
             raise error_of_group([_failure(one) for one in sorted(failed, key=lambda one: one.finished_version)])
         return [await self._decode(record, _result_codec(job)) for record in records]
@@ -503,8 +503,17 @@ class Steps:
         return await self._ask(start.name, lambda caller: execution.enter(make(branch, caller, start)))
 
     async def _record(self, start: pb.StepStart, function: StepFunction | None = None) -> pb.StepRecord:
-        records: list[pb.StepRecord] = await self._enter(start, partial(Call, parts=[start], function=function))
-        return records[0]
+        return (await self._records(start, [start], function))[0]
+
+    async def _records(
+        self, start: pb.StepStart, parts: Sequence[pb.StepStart], function: StepFunction | None = None
+    ) -> list[pb.StepRecord]:
+        if spans := self._context.spans:
+            for part in parts:
+                if part.HasField("child") and not self._context.steps().record(part.name).name:
+                    spans.start_child(part)
+        records: list[pb.StepRecord] = await self._enter(start, partial(Call, parts=parts, function=function))
+        return records
 
     async def _wait(
         self,

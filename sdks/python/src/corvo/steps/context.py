@@ -22,6 +22,7 @@ from .callers import Caller, TaskCaller, ThreadCaller
 from .execution import Execution
 from .host import StepHost
 from .output import Output
+from .spans import Spans
 from .step_run import StepRun, current_step
 
 current_job: ContextVar[StepContext | None] = ContextVar("corvo_job", default=None)
@@ -43,6 +44,7 @@ class StepContext:
         has_begun: The handler has been called, in this process or in the pool.
         is_closed: The attempt is over.
         is_cut_off: The handler has ended with an error that a shutdown has caused, instead of an outcome.
+        spans: None unless the application uses OpenTelemetry.
         worker_span: In a process of the pool, the trace context of the span that the worker has opened for the job.
         process_failure: The outcome that a process of the pool has chosen for the exception that is its cause.
         process_verdict: The verdict of the execution in a process of the pool.
@@ -55,6 +57,7 @@ class StepContext:
     check_call: Callable[[], None] | None = None
     give_up: Callable[[float], object] | None = None
     has_begun = is_in_handler = is_closed = is_cut_off = False
+    spans: Spans | None = None
     worker_span = ""
     process_failure: Outcome | None = None
     process_verdict: Outcome | None = None
@@ -78,7 +81,7 @@ class StepContext:
                 if not self.is_in_handler:
                     raise RuntimeError("steps are available only while the handler runs, and not in middleware")
                 self.lease.can_resume = True
-                self.execution = Execution(self.host, self.job, self.lease, self.output, self._give_up)
+                self.execution = Execution(self.host, self.job, self.lease, self.output, self._give_up, self.spans)
                 self.execution.root.task = self.task
                 self.execution.tell(self.host.keep, self.execution.run(waiting))
             return self.execution

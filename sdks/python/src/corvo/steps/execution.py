@@ -8,7 +8,7 @@ which replaces whatever the handler then returns or raises.
 import asyncio
 import time
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial
 
 from corvo.v1 import step_pb2 as pb
@@ -26,6 +26,7 @@ from .callers import Caller, ThreadCaller
 from .host import Rejection, StepHost
 from .journal import Journal
 from .output import Output
+from .spans import Spans
 from .stay import STAY_RECORDS_MIN, Stay
 from .step_run import StepRun
 from .turns import Branch, Call, Group, Turns
@@ -49,17 +50,23 @@ class Execution:
     """
 
     def __init__(
-        self, host: StepHost, job: FetchBatchJob, lease: LeaseState, output: Output, give_up: Callable[[float], object]
+        self,
+        host: StepHost,
+        job: FetchBatchJob,
+        lease: LeaseState,
+        output: Output,
+        give_up: Callable[[float], object],
+        spans: Spans | None,
     ) -> None:
         """`give_up` is told how many seconds an interrupted handler has left before it counts as stuck."""
         self._host, self._lease, self._output, self._give_up = host, lease, output, give_up
-        self._job, self.loop = job, host.loop
+        self._job, self._spans, self.loop = job, spans, host.loop
         self.root = Branch()
         self.turns = Turns(self.root)
         self.verdict: Outcome | None = None
         self.unreached: dict[str, None] = {}
         self.is_over = False
-        self._journal = Journal(host, job, lease, output, self._take_record)
+        self._journal = Journal(host, job, lease, output, self._take_record, spans)
         self._names: set[str] = set()
         self._patches: dict[str, bool] = {}
         self._starts: dict[str, pb.StepStart] = {}
@@ -227,10 +234,13 @@ class Execution:
         if self._is_aborted or not function:
             return
         del self._starts[name]
-        step = self._running[name] = StepRun(self._journal.records.get(name), function, self._lease, self._output)
+        record, spans = self._journal.records.get(name), self._spans
+        step = self._running[name] = StepRun(record, function, self._lease, self._output)
 
         async def run() -> None:
-            self.tell(self._take_finish, call, step, await step._call())
+            with spans.in_function(record) if spans else nullcontext():
+                finish = await step._call(spans)
+            self.tell(self._take_finish, call, step, finish)
 
         call.caller.start_function(run)
         if function.timeout:

@@ -16,6 +16,7 @@ from .._jobs.lease import LeaseState
 from .batcher import take_batch
 from .host import Rejection, StepHost
 from .output import Output
+from .spans import Spans
 
 _CHARGES_MAX = 100
 """The server rejects an update that charges more steps than this, if their job has many ancestors."""
@@ -44,12 +45,13 @@ class Journal:
         lease: LeaseState,
         output: Output,
         on_record: Callable[[pb.StepRecord], None],
+        spans: Spans | None,
     ) -> None:
         self._host, self._job, self._lease, self._output, self._on_record = host, job, lease, output, on_record
         self.records = host.cache.take(job.job_id) if job.steps_cursor else Records()
         self.is_current = self.records.cursor == job.steps_cursor
         self.finishes: list[pb.StepFinish] = []
-        self._has_costs = False
+        self._has_costs, self._spans = False, spans
 
     async def write(self, starts: Sequence[pb.StepStart], suspend: pb.Suspension | None) -> tuple[int, list[str]]:
         """Sends `finishes` and the starts, and returns the server's action and the functions to run."""
@@ -93,6 +95,8 @@ class Journal:
 
     async def _update(self, update: pb.StepUpdate) -> pb.StepUpdateResult:
         await self._output.flush()
+        if self._spans and self._spans.new_traceparent and await self._host.supports("step_traces"):
+            update.MergeFrom(pb.StepUpdate(traceparent=self._spans.new_traceparent))
         update.MergeFrom(pb.StepUpdate(job_id=self._job.job_id, fence=self._job.fence, cursor=self.records.cursor))
         self._lease.is_leaving = ends_lease(update)
         result = None
@@ -103,15 +107,20 @@ class Journal:
         if update.park:
             return result
         self.records.apply(result)
-        for record in result.steps:
-            self._on_record(record)
+        self._pass_on(result.steps, result)
         if result.has_more and not result.action:
-            await self._read()
+            await self._read(result)
             # A read may come from a node that is behind, whereas an update always reflects every earlier write.
             result.MergeFrom(pb.StepUpdateResult(action=(await self._update(pb.StepUpdate())).action))
         return result
 
-    async def _read(self) -> None:
+    def _pass_on(self, records: Sequence[pb.StepRecord], reply: pb.StepUpdateResult) -> None:
+        for record in records:
+            self._on_record(record)
+            if self._spans:
+                self._spans.take_record(record, reply)
+
+    async def _read(self, reply: pb.StepUpdateResult) -> None:
         tries = count()
         while True:
             try:
@@ -121,8 +130,7 @@ class Journal:
                     raise Rejection.of_request(error) from None
                 await asyncio.sleep(Backoff().wait(next(tries), error.retry_after))
                 continue
-            for record in page.steps:
-                self._on_record(record)
+            self._pass_on(page.steps, reply)
             if not page.has_more:
                 return
 

@@ -23,6 +23,7 @@ from .._jobs.outcome import Discard, Failed, Outcome, Parked, RateLimited, Relea
 from .._jobs.requests import usage_report
 from . import problems
 from .output import Output, data_entry, text_entries
+from .spans import Spans
 
 _COUNTERS = ("input_tokens", "output_tokens", "cache_creation_tokens", "cache_read_tokens", "cost_usd")
 current_step: ContextVar[StepRun | None] = ContextVar("corvo_step", default=None)
@@ -135,7 +136,7 @@ class StepRun:
         self._is_running = False
         return self._failure(Failed("timed out"))
 
-    async def _call(self) -> pb.StepFinish | Parked:
+    async def _call(self, spans: Spans | None) -> pb.StepFinish | Parked:
         """Calls the function, and returns its report or the mistake that it has made."""
         function = self._function
         self._task = None if function.is_blocking else asyncio.current_task()
@@ -160,7 +161,10 @@ class StepRun:
             self._is_running = False
             with suppress(ValueError):  # The garbage collector closes a stuck function in another context.
                 current_step.reset(token)
-        return self._failure(result) if isinstance(result, Outcome) else self._success(result)
+        finish = self._failure(result) if isinstance(result, Outcome) else self._success(result)
+        if spans and isinstance(finish, pb.StepFinish) and finish.error:
+            spans.fail(finish.error, result.error if isinstance(result, Failed) else result)
+        return finish
 
     def _report(self, **fields: Any) -> pb.StepFinish:
         finish = pb.StepFinish(**fields)
