@@ -81,7 +81,12 @@ test("a file applies once, and its export gives an empty server the same setting
 
   const text = await first.must("export-config");
   expect(text).toMatch(/id: 9007199254740993\n +factor: 1\.0\n/);
-  const env = { WEBHOOK_SECRET_OPS_EXAMPLE_COM: secrets.HOOK_SECRET };
+  expect(text).not.toContain("very-private");
+  const env = {
+    WEBHOOK_URL_OPS_EXAMPLE_COM: "https://ops.example.com/corvo",
+    WEBHOOK_SECRET_OPS_EXAMPLE_COM: secrets.HOOK_SECRET,
+    WEBHOOK_URL_HOOKS_EXAMPLE_COM: secrets.SLACK_URL,
+  };
   expect(await first.apply(text, "--prune", { env })).toMatchObject(unchanged);
   expect(await second.apply(text, "", { env })).toMatchObject({ code: 0 });
   expect(await second.must("export-config")).toBe(text);
@@ -103,7 +108,19 @@ test("a field that is left out returns to its default", async () => {
     roles: [],
   };
   expect(await apply(JSON.stringify(least), "--prune")).toMatchObject({ code: 0 });
-  expect(await exported()).toEqual(least);
+  expect(await exported("--webhook-urls")).toEqual(least);
+});
+
+test("an export gives each webhook its own variables, also if they have the same host", async () => {
+  const { apply, corvo } = await start();
+  const hooks = ["b", "a"].map((path) => ({ url: `https://example.com/${path}`, secret_env: "HOOK_SECRET" }));
+  await apply(JSON.stringify({ webhooks: hooks }));
+  const { out, err } = await corvo("export-config");
+  expect(yaml.parse(out).webhooks).toEqual([
+    { url_env: "WEBHOOK_URL_EXAMPLE_COM", secret_env: "WEBHOOK_SECRET_EXAMPLE_COM" },
+    { url_env: "WEBHOOK_URL_EXAMPLE_COM_2", secret_env: "WEBHOOK_SECRET_EXAMPLE_COM_2" },
+  ]);
+  expect(err).toContain("--webhook-urls");
 });
 
 test("values that are spelled in another way, or equal their default, are no difference", async () => {
@@ -187,6 +204,8 @@ test.each([
   ["  - {name: first}", "corvo.yaml:3: settings of queue first is also at corvo.yaml:2"],
   ["  - {name: 'acme::mail', max_depth: 1}", "Choose the namespace with --namespace"],
   ["  - {name: 'thumbs.*', max_depth: 1}", "corvo.yaml:3: settings of queue thumbs.*: "],
+  ["  - {name: 'a,b', max_depth: 1}", "a comma does not separate names here"],
+  ["limits: [{name: l, queues: [a, 'b, c'], rate: 1}]", 'limit l: There is no queue named "b, c"'],
   ["  - {name: b, rate_limit: 5}", "rate and window_ms must be positive"],
   ["schedules: [{name: s, cron: '61 * * * *', job: {queue: q}}]", "corvo.yaml:3: schedule s: "],
   ["webhooks: [{url: 'https://example.com', secret_env: UNSET}]", "the environment variable UNSET is not set"],

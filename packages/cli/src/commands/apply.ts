@@ -25,10 +25,15 @@ export const exportConfig: CommandSpec = {
   name: "export-config",
   summary: "print a namespace's settings as a file for corvo apply",
   examples: ["corvo export-config", "corvo export-config -o json", "corvo export-config --schema"],
-  flags: [{ flags: "--schema", description: "print the file's JSON Schema for editors instead, without a server" }],
-  notes: ["The file has no secrets of webhooks. It names an environment variable for each, which corvo apply reads."],
+  flags: [
+    { flags: "--webhook-urls", description: "include the URLs of webhooks, which may contain credentials" },
+    { flags: "--schema", description: "print the file's JSON Schema for editors instead, without a server" },
+  ],
+  notes: [
+    "The file has neither the secrets nor the URLs of webhooks. It names an environment variable for each, which corvo apply reads.",
+  ],
   async run(session, _args, flags) {
     const { exportSettings, printSchema } = await import("../settings/export.js");
-    return flags.schema ? printSchema(session) : await exportSettings(session);
+    return flags.schema ? printSchema(session) : await exportSettings(session, flags.webhookUrls === true);
   },
 };

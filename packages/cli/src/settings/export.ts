@@ -9,7 +9,7 @@ import { kinds } from "./kinds.js";
 import { storedSettings } from "./plan.js";
 import { jsonSchema } from "./schema.js";
 
-export async function exportSettings(session: Session): Promise<void> {
+export async function exportSettings(session: Session, showsUrls: boolean): Promise<void> {
   const target = await targetOf(session);
   const sections: Record<string, Entry[]> = {};
   for (const kind of kinds) {
@@ -22,6 +22,12 @@ export async function exportSettings(session: Session): Promise<void> {
       session.note(`warning: the section ${kind.section} is left out: ${error.message}`);
     }
   }
+  // Nobody can tell whether a URL contains a credential, and the file is meant for Git.
+  sections.webhooks &&= sections.webhooks.map((entry) => ({ ...entry, [showsUrls ? "url_env" : "url"]: undefined }));
+  if (!showsUrls && sections.webhooks?.length > 0)
+    session.hint(
+      "the file names a variable for each webhook's URL: set them, or pass --webhook-urls if no URL is secret",
+    );
   const json = encodeObject(sections);
   if (!session.object(json)) session.io.stdout(yamlOf(json));
 }

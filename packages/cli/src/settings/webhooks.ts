@@ -28,9 +28,12 @@ export const webhooks: Kind = {
     const { body } = await client.call("listWebhooks");
     // The built-in webhook for the callbacks of jobs has no URL.
     const all = body.filter(({ url }) => url !== "");
+    // The order decides the names of the variables, which must not depend on generated IDs.
+    all.sort((a, b) => a.url.localeCompare(b.url, "en"));
+    const stems = new Set<string>();
     return all.map((hook) => ({
       id: hook.id,
-      entry: entryOf(hook, all),
+      entry: entryOf(hook, all, stems),
       foreign: hook.namespace === namespace ? undefined : "it is not a webhook of this namespace alone",
     }));
   },
@@ -42,7 +45,7 @@ export const webhooks: Kind = {
   },
 
   async restate(stored, wanted, target) {
-    const restated: Record<string, unknown> = { ...stored.entry, id: wanted.id };
+    const restated: Record<string, unknown> = { ...stored.entry, id: wanted.id, url_env: undefined };
     if (wanted.url_env !== undefined) {
       restated.url_env = restated.url === urlOf(wanted, target) ? wanted.url_env : "(another URL)";
       restated.url = undefined;
@@ -71,13 +74,20 @@ export const webhooks: Kind = {
   removal: ({ id }) => [call("deleteWebhook", { id })],
 };
 
-/** Leaves out an ID that the server has generated, unless the URL is not enough to identify the webhook. */
-function entryOf(hook: Webhook, all: readonly Webhook[]): Entry {
+/**
+ * Leaves out an ID that the server has generated, unless the URL is not enough to identify the webhook. The entry has both
+ * `url` and `url_env`, of which an export keeps one. `stems` collects the names of variables, so that no two share one.
+ */
+function entryOf(hook: Webhook, all: readonly Webhook[], stems: Set<string>): Entry {
   const sharesUrl = all.some((other) => other !== hook && other.namespace === hook.namespace && other.url === hook.url);
   const id = hook.id.startsWith("wh_") && !sharesUrl ? undefined : hook.id;
   const name = id ?? URL.parse(hook.url)?.hostname ?? hook.id;
-  const variable = `WEBHOOK_SECRET_${name.toUpperCase().replace(/[^A-Z0-9]+/g, "_")}`;
-  return { ...hook, id, secret_env: hook.has_secret ? variable : undefined };
+  const plainStem = name.toUpperCase().replace(/[^A-Z0-9]+/g, "_");
+  let stem = plainStem;
+  for (let number = 2; stems.has(stem); number++) stem = `${plainStem}_${number}`;
+  stems.add(stem);
+  const secretVariable = hook.has_secret ? `WEBHOOK_SECRET_${stem}` : undefined;
+  return { ...hook, id, url_env: `WEBHOOK_URL_${stem}`, secret_env: secretVariable };
 }
 
 function urlOf(wanted: Entry, target: Target): string {
