@@ -53,7 +53,7 @@ schedules:
       payload: {id: 9007199254740993, factor: 1.0, text: "<é>", none: null, empty: {}}
       max_retries: 0
       priority: high
-      tags: {team: crm}
+      tags: {team: crm, account: 9007199254740995}
       flow: {limits: [{name: crm, key: acme}]}
   - {name: tick, cron: "CRON_TZ=Asia/Tokyo 0 * * * *", job: {queue: ticks}}
 budgets:
@@ -81,6 +81,7 @@ test("a file applies once, and its export gives an empty server the same setting
 
   const text = await first.must("export-config");
   expect(text).toMatch(/id: 9007199254740993\n +factor: 1\.0\n/);
+  expect(text).toContain("account: 9007199254740995");
   expect(text).not.toContain("very-private");
   const env = {
     WEBHOOK_URL_OPS_EXAMPLE_COM: "https://ops.example.com/corvo",
@@ -199,6 +200,10 @@ test.each([
   ["limits:\n  - {name: a, queues: [q], rate: ten}", "corvo.yaml:4: limits.rate: Invalid input: expected number"],
   ["limits:", "corvo.yaml:3: limits: Invalid input: expected array, received null"],
   ["limits: [", "corvo.yaml:3: "],
+  ["schedules:\n  - cron: */5 * * * *", "corvo.yaml:4: a value that starts with * or @ needs quotes"],
+  ["schedules:\n  - cron: @daily", "corvo.yaml:4: a value that starts with * or @ needs quotes"],
+  ["---\nlimits: []", "corvo.yaml:3: the file has a second YAML document"],
+  ["  - {name: b, max_depth: -1}", "corvo.yaml:3: queues.max_depth: Too small"],
   ["queues: []", "corvo.yaml:3: Map keys must be unique"],
   ["limits: [*nowhere]", "nowhere"],
   ["  - {name: first}", "corvo.yaml:3: settings of queue first is also at corvo.yaml:2"],

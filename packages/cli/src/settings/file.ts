@@ -1,7 +1,7 @@
 // Reads a file of settings, which is YAML or JSON, and reports all of its mistakes with their lines.
 
 import { closest } from "@corvo/sdk/where";
-import { type Document, isNode, isPair, LineCounter, parseDocument, visit } from "yaml";
+import { type Document, isNode, isPair, LineCounter, parseDocument, visit, type YAMLError } from "yaml";
 import type { z } from "zod";
 import { exitCodes, Failure } from "../core/failure.js";
 import type { Io } from "../core/io.js";
@@ -35,7 +35,8 @@ export async function readSettings(io: Io, path: string): Promise<Section[]> {
     return keys.length > 0 ? placeOf(keys.slice(0, -1)) : path;
   };
 
-  reject([...document.errors, ...document.warnings].map(({ pos, message }) => `${placeAt(pos[0])}: ${message}`));
+  const syntaxErrors = [...document.errors, ...document.warnings];
+  reject([...new Set(syntaxErrors.map((error) => `${placeAt(error.pos[0])}: ${explained(error, text)}`))]);
   keepNumbersOfUsers(document);
   const content = contentOf(document, path);
   const issues = fileSchema.safeParse(content).error?.issues ?? [];
@@ -48,6 +49,12 @@ export async function readSettings(io: Io, path: string): Promise<Section[]> {
   });
   reject(sections.flatMap(repetitions));
   return sections;
+}
+
+function explained({ code, message, pos }: YAMLError, text: string): string {
+  if (code === "MULTIPLE_DOCS") return "the file has a second YAML document. Remove this --- and join their sections";
+  if (!/[*@]/.test(text.charAt(pos[0]))) return message;
+  return 'a value that starts with * or @ needs quotes in YAML, as in cron: "*/5 * * * *"';
 }
 
 function contentOf(document: Document, path: string): Partial<Record<string, Entry[]>> {
@@ -67,9 +74,9 @@ function reject(mistakes: readonly string[]): void {
   if (mistakes.length > 0) throw invalidSettings(mistakes);
 }
 
-/** A handler gets the numbers of a payload as the file spells them. */
+/** A handler gets the numbers of a payload or a tag as the file spells them. */
 function keepNumbersOfUsers(document: Document): void {
-  const isUsers = (node: unknown): boolean => isPair(node) && /^(payload|checkpoint)$/.test(String(node.key));
+  const isUsers = (node: unknown): boolean => isPair(node) && /^(payload|checkpoint|tags)$/.test(String(node.key));
   visit(document, {
     Scalar(key, node, ancestors) {
       const { value, source = "" } = node;

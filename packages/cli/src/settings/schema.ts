@@ -19,7 +19,7 @@ function objectOf(fields: readonly Field[]): z.ZodType {
   return z.strictObject(Object.fromEntries(properties));
 }
 
-/** Ranges are left to the server's dry run, and so are the messages whose fields the command line does not know. */
+/** Other ranges are left to the server's dry run, and so are the messages whose fields the command line does not know. */
 function schemaOf({ kind, words, fields }: Field): z.ZodType {
   switch (kind) {
     case "text":
@@ -31,7 +31,7 @@ function schemaOf({ kind, words, fields }: Field): z.ZodType {
     case "integer":
     case "milliseconds":
     case "seconds":
-      return z.int();
+      return z.int().nonnegative(); // Some calls take a negative number for 0, so the difference would never go away.
     case "number":
       return z.number();
     case "json":
