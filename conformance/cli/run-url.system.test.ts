@@ -150,6 +150,21 @@ test.runIf(hasOpenssl).concurrent("over TLS, the signed body has the fields of a
   expect((await server.rest.get(`jobs/${id}`)).text).toContain('"result":[12345678901234567890]');
 });
 
+test.concurrent("an attempt that a circuit breaker has excused raises the maximum that a handler sees", async () => {
+  const limit = `limit set excused --queues excused --breaker --breaker-failures 1 --server ${server.url}`;
+  expect((await runCli(shellWords(limit))).code).toBe(0);
+  await add("excused", { retry_backoff: "none" });
+  const seen: string[] = [];
+  const url = await listen((response, body) => {
+    const { attempt, max_retries } = JSON.parse(body);
+    seen.push(`${attempt} of ${max_retries}`);
+    response.writeHead(attempt < 3 ? 500 : 200).end();
+  });
+  corvoRun(`-q excused --url ${url}`);
+  await until(async () => (await server.rest.post("limits/excused/probe", {})) && seen.length === 3);
+  expect(seen).toEqual(["1 of 3", "2 of 3", "3 of 4"]);
+});
+
 test.concurrent("jobs with one attempt survive refused connections, and few of them are tried", async () => {
   const ids = await Promise.all(Array.from({ length: 20 }, () => add("refused", { max_retries: 1 })));
   const port = await freePort();

@@ -26,10 +26,14 @@ type Delivery struct {
 	RawPayload json.RawMessage
 
 	// Attempt is the number of this attempt, starting at 1. It can exceed the maximum, because each durable step
-	// has its own attempts.
+	// has its own attempts, and an outage behind a circuit breaker uses none.
 	// MaxAttempts is how many attempts the job has in total.
 	Attempt     int
 	MaxAttempts int
+
+	// AttemptsLeft is how many more attempts the job had when it was fetched. The count starts again whenever a
+	// step finishes.
+	AttemptsLeft int
 
 	// Releases is how many times the job has been snoozed or released. These do not count as attempts.
 	Releases int
@@ -94,6 +98,7 @@ func decodeDelivery(job *corvov1.FetchBatchJob) *Delivery {
 	d.RawPayload = convert.RawJSON(job.PayloadJson)
 	d.Attempt = int(job.Attempt)
 	d.MaxAttempts = int(job.MaxRetries)
+	d.AttemptsLeft = int(max(0, job.MaxRetries-job.Attempt+job.AttemptsBefore))
 	d.Releases = int(job.Releases)
 	d.Fence = job.Fence
 	d.Lease = time.Duration(job.LeaseDuration) * time.Second

@@ -145,6 +145,7 @@ function inOutage(jobs: number, slots: number): Pool {
 test.each([
   { jobs: 20, slots: 20, outagesAfter: [1] },
   { jobs: 20, slots: 20, outagesAfter: [2, 4, 6] },
+  { jobs: 20, slots: 20, outagesAfter: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15] },
   { jobs: 300, slots: 100, outagesAfter: [225] },
 ])("none of $jobs jobs dies if the provider is down again after $outagesAfter of them", async (flaps) => {
   const pool = inOutage(flaps.jobs, flaps.slots);
@@ -158,6 +159,41 @@ test.each([
   expect([pool.dead.length, pool.completed.length]).toEqual([0, flaps.jobs]);
   expect(pool.read(limits.listLimitKeys, { name: "crm" }).keys).toEqual([]);
   pool.engine.checkInvariants();
+});
+
+function expectAllToComplete(pool: Pool, jobs: number): void {
+  pool.runFor(3 * minuteMs);
+  expect(pool.stateOf("acme")).toBe(LimitKeyState.TRIPPED);
+  pool.fails = () => false;
+  pool.runFor(2 * minuteMs);
+  expect([pool.dead.length, pool.completed.length]).toEqual([0, jobs]);
+}
+
+test("a breaker that is added in an outage saves the jobs that are on their last attempt", () => {
+  const pool = new Pool(20, false);
+  pool.fails = () => true;
+  pool.add(20, (n) => jobOf("acme", n));
+  pool.start();
+  while (pool.calls.length < 60) pool.step();
+  pool.call(limits.putLimit, { name: "crm", queues: ["q"], breaker: true });
+  expectAllToComplete(pool, 20);
+});
+
+test("a key that is reset too early trips again, however often that happens", () => {
+  const pool = inOutage(20, 20);
+  for (let resets = 0; resets < 10; resets++) {
+    pool.call(limits.resetLimitKey, { name: "crm", key: "acme" });
+    pool.start();
+    pool.runFor(minuteMs);
+  }
+  expectAllToComplete(pool, 20);
+});
+
+test("two bad jobs that remain after an outage die, and do not trip the key again", () => {
+  const pool = inOutage(20, 20);
+  pool.fails = ({ n }) => n >= 18;
+  pool.runFor(5 * minuteMs);
+  expect([pool.dead.length, pool.completed.length]).toEqual([2, 18]);
 });
 
 test("a key stays tripped while its jobs wait for hours without a worker", () => {

@@ -1565,9 +1565,9 @@ type LimitOptions struct {
 	// probe every 5 to 60 seconds. When a probe succeeds, the others start gradually.
 	Breaker bool
 
-	// BreakerFailures is how many jobs of a key must fail in a row to trip the circuit breaker. Only the first
-	// failure of each job or step counts, except after an outage, once a job that had failed has succeeded. The
-	// default is 5. The largest allowed value is 1,000,000.
+	// BreakerFailures is how many jobs of a key must fail in a row to trip the circuit breaker. A job or step that
+	// keeps failing counts only once, until an outage has ended. The default is 5. The largest allowed value is
+	// 1,000,000.
 	BreakerFailures int
 
 	// BreakerGiveUp is how long a key can stay tripped before its failures use attempts again. The default is a

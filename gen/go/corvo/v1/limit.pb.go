@@ -779,8 +779,8 @@ type PutLimitRequest struct {
 	// in a row. Its jobs then wait and their failures use no attempts, while one of them starts as a probe every 5 to 60
 	// seconds. When a probe succeeds, the others start gradually.
 	Breaker bool `protobuf:"varint,8,opt,name=breaker,proto3" json:"breaker,omitempty"`
-	// How many jobs of a key must fail in a row to trip the circuit breaker. Only the first failure of each job or step
-	// counts, except after an outage, once a job that had failed has succeeded. The default is 5.
+	// How many jobs of a key must fail in a row to trip the circuit breaker. A job or step that keeps failing counts
+	// only once, until an outage has ended. The default is 5.
 	BreakerFailures uint32 `protobuf:"varint,9,opt,name=breaker_failures,json=breakerFailures,proto3" json:"breaker_failures,omitempty"`
 	// How long a key can stay tripped before its failures use attempts again, in milliseconds. The default is a day.
 	BreakerGiveUpMs int64 `protobuf:"varint,10,opt,name=breaker_give_up_ms,json=breakerGiveUpMs,proto3" json:"breaker_give_up_ms,omitempty"`

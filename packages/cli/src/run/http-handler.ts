@@ -113,7 +113,9 @@ function connector({ url, secret, headers }: HttpTarget): (job: JobContext) => P
 /** Writes a job as a REST fetch does, but always with `stable_key`, and without the fields for durable steps. */
 function bodyOf(job: JobContext): string {
   const { message } = job as JobContext & { message: FetchBatchJob };
-  return fetchedJobJson({ ...message, stableKey: job.stableKey, attemptsBefore: 0 });
+  // An attempt that an outage has excused raises the maximum, so that the handler can still recognize the last one.
+  const maxRetries = message.maxRetries + message.attemptsBefore;
+  return fetchedJobJson({ ...message, stableKey: job.stableKey, maxRetries, attemptsBefore: 0 });
 }
 
 interface HandlerResponse {

@@ -61,13 +61,14 @@ function resultOfProgram({ stdout }: ProgramEnd): HandlerResult {
 /** Returns the environment variables that describe a job to its program. JSON values are passed unchanged. */
 function environmentOf(job: JobContext): Record<string, string> {
   const { traceparent, tracestate = "" } = traceHeaders(job.traceparent, job.tracestate);
+  const lastAttempt = String(job.attempt + job.attemptsLeft);
   return {
     CORVO_JOB_ID: job.id,
     CORVO_STABLE_KEY: job.stableKey,
     CORVO_QUEUE: job.queue,
     CORVO_ATTEMPT: String(job.attempt),
-    CORVO_MAX_ATTEMPTS: String(job.maxAttempts),
-    CORVO_MAX_RETRIES: String(job.maxAttempts),
+    CORVO_MAX_ATTEMPTS: lastAttempt,
+    CORVO_MAX_RETRIES: lastAttempt,
     CORVO_FENCE: String(job.fence),
     CORVO_TAGS: job.tagsJson,
     ...(traceparent && { TRACEPARENT: traceparent, TRACESTATE: tracestate }),

@@ -10,9 +10,13 @@ export function age(time: string, nowMs: number): string {
   return at > nowMs + 500 ? `in ${shortDuration(at - nowMs)}` : shortDuration(Math.max(0, nowMs - at));
 }
 
-/** Formats a job's current and maximum attempts, like `2/3`. A `max_retries` of 0 also means one attempt. */
+/**
+ * Formats a job's current and maximum attempts, like `2/3`. A `max_retries` of 0 also means one attempt. The maximum is
+ * left out once the job has passed it, which steps and circuit breakers allow.
+ */
 export function attempts(job: { attempt: number; max_retries: number }): string {
-  return `${job.attempt}/${Math.max(1, job.max_retries)}`;
+  const max = Math.max(1, job.max_retries);
+  return job.attempt > max ? String(job.attempt) : `${job.attempt}/${max}`;
 }
 
 /** Wraps words into lines of at most `width` columns. Longer words are not split. */

@@ -161,9 +161,7 @@ function reportToScheduler(s: State, row: number, change: DocumentEdit, { failed
   const { scheduler } = s.queueOfJob(row);
   const isOfHandler = change.kind === FailureKind.HANDLER || change.kind === FailureKind.TIME_LIMIT;
   if (scheduler === undefined || !isOfHandler || failedSteps?.length) return false;
-  // The latest failure of a suspect was that of its worker, and says nothing about the job.
-  const isFirst = s.jobs.failedMs(row) === 0 || s.jobs.suspicion(row) !== Suspicion.none;
-  return scheduler.failed(row, change.errorBytes, isFirst);
+  return scheduler.failed(row, change.errorBytes, s.jobs.failedMs(row) !== 0);
 }
 
 function failureOf(change: DocumentEdit): Failure {

@@ -8,8 +8,10 @@ const hourMs = 3_600_000;
 export interface Breaker {
   /** The failures that have counted since the latest success. */
   failures: number;
-  /** Set after an outage. It says whether a job that had failed has succeeded since, so that all failures count. */
-  countsRetries?: boolean;
+  /** The newest lease from before the latest trip. The leases after it are probes. */
+  trippedFence?: number;
+  /** The newest lease from before the latest outage ended. */
+  forgivenFence?: number;
   outage?: Outage;
   /** The concurrency of a recovering key. */
   recoveryUnits?: number;
@@ -21,8 +23,6 @@ export interface Breaker {
 interface Outage {
   sinceMs: number;
   error: string;
-  /** The leases after this one are probes. */
-  fence: number;
   probes: number;
   probeMs: number;
   /** The newest lease that a job may have had to be the next probe. */
@@ -46,21 +46,25 @@ export function optionsOf({ settings }: Key["limit"]) {
 /** Counts the error or the time limit of a job's handler, and returns whether it is part of an outage. */
 export function countFailure(state: State, job: Job, error: string): boolean {
   let isExcused = false;
+  const seenFence = job.breakerFence;
+  const hadFailed = job.failedMs !== undefined;
   for (const { key } of guardedUses(state, job)) {
+    job.breakerFence = job.fence;
     const { breakerFailures, breakerGiveUpMs } = optionsOf(key.limit);
     const outage = key.breaker?.outage;
-    const isFirst = job.failedMs === undefined || job.suspicion !== undefined;
-    if (!outage && !isFirst && !key.breaker?.countsRetries) continue;
+    const isNews = !hadFailed || seenFence === undefined || seenFence <= (key.breaker?.forgivenFence ?? 0);
+    if (!outage && !isNews) continue;
+    isExcused ||= !outage && hadFailed;
     key.breaker ??= { failures: 0, forgetServingMs: 0 };
     key.breaker.forgetServingMs = state.servingMs + hourMs;
     if (outage) {
       Object.assign(outage, { error, fenceMax: 0, aside: [] });
       isExcused ||= state.nowMs - outage.sinceMs < breakerGiveUpMs;
     } else if (++key.breaker.failures >= breakerFailures) {
-      const { nowMs, fences: fence } = state;
-      key.breaker.outage = { sinceMs: nowMs, error, fence, probes: 0, probeMs: nowMs + 5_000, fenceMax: 0, aside: [] };
+      const { nowMs } = state;
+      key.breaker.outage = { sinceMs: nowMs, error, probes: 0, probeMs: nowMs + 5_000, fenceMax: 0, aside: [] };
       key.breaker.recoveryUnits = undefined;
-      key.breaker.countsRetries = false;
+      key.breaker.trippedFence = state.fences;
     }
   }
   return isExcused;
@@ -70,17 +74,23 @@ export function countFailure(state: State, job: Job, error: string): boolean {
 export function countSuccess(state: State, job: Job): void {
   for (const { key, cost } of guardedUses(state, job)) {
     const { breaker } = key;
-    if (!breaker || (breaker.outage && job.fence <= breaker.outage.fence)) continue;
+    if (!breaker || (breaker.outage && job.fence <= breaker.trippedFence!)) continue;
     const before = breaker.outage ? unitsUsed(state, key) : breaker.recoveryUnits;
     const hasBacklog = pendingOf(state, key) > 0 || state.nowMs <= (breaker.asideUntilMs ?? 0);
     const units = (before ?? Infinity) + cost;
-    const recoveryUnits = hasBacklog && units < fullConcurrency(key) ? units : undefined;
-    const isKept = breaker.countsRetries !== undefined;
-    const countsRetries = breaker.countsRetries || job.failedMs !== undefined;
+    const recoveryUnits = hasBacklog && units < Math.min(fullConcurrency(key), 1e9) ? units : undefined;
     const forgetServingMs = before === undefined ? breaker.forgetServingMs : state.servingMs + hourMs;
-    const { asideUntilMs } = breaker;
-    key.breaker = isKept ? { failures: 0, countsRetries, recoveryUnits, asideUntilMs, forgetServingMs } : undefined;
+    const { trippedFence, forgivenFence = 0 } = breaker;
+    if (trippedFence === undefined) key.breaker = undefined;
+    else if (job.failedMs !== undefined && forgivenFence <= trippedFence) breaker.forgivenFence = state.fences;
+    Object.assign(breaker, { failures: 0, outage: undefined, recoveryUnits, forgetServingMs });
   }
+}
+
+export function reset(state: State, breaker: Breaker): void {
+  Object.assign(breaker, { failures: 0, outage: undefined, recoveryUnits: undefined });
+  breaker.forgivenFence = state.fences;
+  breaker.forgetServingMs = state.servingMs + hourMs;
 }
 
 /** Makes a job that starts the probe of its tripped keys. */

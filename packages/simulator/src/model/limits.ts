@@ -1,7 +1,7 @@
 // Concurrency and rate limits per key in the model. Nothing is counted: each question is answered by looking at all jobs.
 
 import type { Refused } from "./admit.js";
-import { type Breaker, breakerRecord, optionsOf } from "./breakers.js";
+import { type Breaker, breakerRecord, optionsOf, reset } from "./breakers.js";
 import type { CommandOf, Flow, LimitKeyRecord, LimitRecord, LimitReport, Outcome } from "./command.js";
 import { matches } from "./patterns.js";
 import type { Handlers, Job, State } from "./state.js";
@@ -283,7 +283,7 @@ function changeBreaker(state: State, command: CommandOf<"probeLimitKey" | "reset
   if (!limit) return notFound;
   if (!limit.settings.breaker) return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   const key = keyNamed(limit, command.key);
-  if (command.verb === "resetLimitKey") key.breaker = undefined;
+  if (command.verb === "resetLimitKey" && key.breaker) reset(state, key.breaker);
   else if (key.breaker?.outage) key.breaker.outage.probeMs = Math.min(probeMsOf(key), state.nowMs);
   stopSaving(state);
   return { kind: "limitKey", key: keyRecord(state, key) };

@@ -106,6 +106,8 @@ export interface Job {
   costNanos: number;
   /** The attempts before the current iteration or revision, which do not count towards `maxRetries`. */
   attemptsBefore: number;
+  /** The latest lease whose failure a circuit breaker has seen. */
+  breakerFence?: number;
   iterations: IterationRecord[];
   iterationsTotal: number;
   /** The note of the latest revision. */

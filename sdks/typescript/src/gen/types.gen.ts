@@ -3610,9 +3610,8 @@ export interface LimitOptions extends ChangeOptions {
    */
   breaker?: boolean;
   /**
-   * How many jobs of a key must fail in a row to trip the circuit breaker. Only the first failure of each job or
-   * step counts, except after an outage, once a job that had failed has succeeded. The default is 5. The largest
-   * allowed value is 1,000,000.
+   * How many jobs of a key must fail in a row to trip the circuit breaker. A job or step that keeps failing
+   * counts only once, until an outage has ended. The default is 5. The largest allowed value is 1,000,000.
    */
   breakerFailures?: number;
   /**

@@ -31,7 +31,7 @@ export class FetchedJob<Payload = unknown> {
   readonly payloadJson: string;
   /**
    * The number of this attempt, starting at 1. It can exceed the maximum, because each durable step has its own
-   * attempts.
+   * attempts, and an outage behind a circuit breaker uses none.
    */
   readonly attempt: number;
   /** How many attempts the job has in total. */

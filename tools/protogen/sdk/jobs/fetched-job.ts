@@ -30,13 +30,14 @@ export const fetchedJobMembers: (Omit<Member, "value"> & { field?: string })[] =
   {
     name: "attempt",
     field: "attempt",
-    doc: "The number of this attempt, starting at 1. It can exceed the maximum, because each durable step has its own attempts.",
+    doc: "The number of this attempt, starting at 1. It can exceed the maximum, because each durable step has its own attempts, and an outage behind a circuit breaker uses none.",
   },
   { name: "max_attempts", field: "max_retries", doc: "How many attempts the job has in total." },
   {
     name: "attempts_left",
     doc: "How many more attempts the job had when it was fetched. The count starts again whenever a step finishes.",
     ts: ["number", "Math.max(0, job.maxRetries - job.attempt + job.attemptsBefore)"],
+    go: ["int", "int(max(0, job.MaxRetries-job.Attempt+job.AttemptsBefore))"],
     py: ["int", "max(0, job.max_retries - job.attempt + job.attempts_before)"],
   },
   {

@@ -541,8 +541,8 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
   breaker: boolean;
 
   /**
-   * How many jobs of a key must fail in a row to trip the circuit breaker. Only the first failure of each job or step
-   * counts, except after an outage, once a job that had failed has succeeded. The default is 5.
+   * How many jobs of a key must fail in a row to trip the circuit breaker. A job or step that keeps failing counts
+   * only once, until an outage has ended. The default is 5.
    *
    * @generated from field: uint32 breaker_failures = 9;
    */

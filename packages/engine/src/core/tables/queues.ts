@@ -67,7 +67,7 @@ export interface QueueScheduler extends QueueGate {
   /** An active job is about to complete, or one of its steps that had failed. */
   succeeded(row: number, hadFailed: boolean): void;
   /** An active job or one of its steps is about to fail. Returns true if an outage excuses the failure. */
-  failed(row: number, error: Uint8Array, isFirstFailure: boolean): boolean;
+  failed(row: number, error: Uint8Array, hadFailed: boolean): boolean;
 }
 
 /** The job flag that hands a pending job over to its queue's scheduler. The queue must have one by then. */

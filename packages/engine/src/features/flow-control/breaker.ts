@@ -1,8 +1,10 @@
 // The circuit breaker of a limit, which keeps an outage from using up the attempts of a key's jobs.
 //
-// - A key trips after several failures without a success between them. Only the first failure of a job counts, because a job
-//   that fails again may be bad. Once a job that had failed succeeds after a trip, the provider was to blame, so all failures
-//   count until the key trips again or is forgotten.
+// - A key trips after several failures without a success between them. The breaker counts each job once, because a job that
+//   fails again may be bad.
+// - An outage is over when a job that had failed succeeds, or when an operator resets the key. The provider was to blame, so
+//   the key forgives all earlier failures, and each of their jobs can count once more.
+// - Only a job's very first failure uses an attempt when it counts, so repeated trips cannot wear a job down.
 // - A tripped key is closed, except for one probe after each pause (`probes.ts`), and its failures use no attempts.
 // - A successful probe starts the recovery, in which each success makes room for one more job.
 //
@@ -16,7 +18,7 @@ import { ensure } from "../../core/tables/invariant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { none } from "./columns.js";
 import { fullCapacityOf, refreshKey, removeBreaker } from "./keys.js";
-import type { FlowState, Limit } from "./state.js";
+import { type FlowState, type Limit, unitsMax } from "./state.js";
 import { type Breaker, breakerTable } from "./tables.js";
 
 const firstPauseMs = 5_000;
@@ -33,7 +35,7 @@ export interface GuardedUse {
 }
 
 /** Counts a failure for one key of a job. Returns true if it is part of an outage, so that it uses no attempt. */
-export function countFailure(flow: FlowState, row: number, use: GuardedUse, error: Uint8Array, isFirst: boolean) {
+export function countFailure(flow: FlowState, row: number, use: GuardedUse, error: Uint8Array, hadFailed: boolean) {
   const { s, keys } = flow;
   const { limit, key } = use;
   const options = limit.breakerOptions!;
@@ -42,14 +44,13 @@ export function countFailure(flow: FlowState, row: number, use: GuardedUse, erro
     noteOutage(s, known, error);
     return s.logTimeMs < known.trippedMs + options.giveUpMs;
   }
-  if (!isFirst && !known?.countsRetries) return false;
+  if (hadFailed && hasCounted(s, row, known?.forgivenFence ?? 0)) return false;
   const breaker = known ?? breakerTable.add(s, limit.namespace, keys.name(key));
   breaker.limit = limit.serial;
   limit.breakers.set(key, breaker);
   remember(s, breaker);
   if (++breaker.failures >= options.failures) {
     breaker.isTripped = true;
-    breaker.countsRetries = false;
     breaker.trippedMs = s.logTimeMs;
     breaker.trippedFence = s.lastFence;
     breaker.recoveryUnits = 0;
@@ -59,7 +60,13 @@ export function countFailure(flow: FlowState, row: number, use: GuardedUse, erro
     s.setEventData({ limit: limit.name, key: breaker.key, error: textOf(breaker.bytes) });
   }
   refreshKey(flow, key);
-  return false;
+  return hadFailed;
+}
+
+/** Reports whether the breaker has seen a failure of this job that it has not forgiven. */
+function hasCounted(s: State, row: number, forgivenFence: number): boolean {
+  const { breakerFence } = s.job(row).document;
+  return breakerFence > forgivenFence || breakerFence === s.jobs.fence(row);
 }
 
 /** Keeps the latest error of a tripped key, and lets a job that has not run yet be its next probe. */
@@ -89,24 +96,36 @@ export function countSuccess(flow: FlowState, row: number, use: GuardedUse, pend
   if (breaker.isTripped) {
     // A job that was already running may have got its answer before the outage began.
     if (s.jobs.fence(row) <= breaker.trippedFence) return;
-    breaker.isTripped = false;
-    breaker.probes = 0;
-    breaker.bytes = noBytes;
+    endTrip(breaker);
     // Calls that still hang from the outage must not take the place of the next two jobs.
-    breaker.recoveryUnits = keys.unitsUsed.get(key);
+    breaker.recoveryUnits = Math.min(keys.unitsUsed.get(key), unitsMax);
     s.emitJobEvent(EventType.breakerRecovered, row);
     s.setEventData({ limit: limit.name, key: breaker.key });
   }
   const units = breaker.recoveryUnits + cost;
   const hasBacklog = pending > 0 || s.logTimeMs <= breaker.asideUntilMs;
   if (breaker.trippedFence !== 0) {
-    const isBelowLimit = units < (fullCapacityOf(flow, key).concurrency || Infinity);
+    const isBelowLimit = units < (fullCapacityOf(flow, key).concurrency || unitsMax);
     if (breaker.recoveryUnits > 0) remember(s, breaker);
     breaker.failures = 0;
     breaker.recoveryUnits = breaker.recoveryUnits > 0 && hasBacklog && isBelowLimit ? units : 0;
-    breaker.countsRetries ||= hadFailed;
+    if (hadFailed && breaker.forgivenFence <= breaker.trippedFence) breaker.forgivenFence = s.lastFence;
   } else removeBreaker(limit, key);
   refreshKey(flow, key);
+}
+
+function endTrip(breaker: Breaker): void {
+  breaker.isTripped = false;
+  breaker.probes = 0;
+  breaker.bytes = noBytes;
+}
+
+/** Lets all of a key's jobs start, and forgives their failures. Call `refreshKey` afterwards. */
+export function resetBreaker(s: State, breaker: Breaker): void {
+  endTrip(breaker);
+  breaker.failures = breaker.recoveryUnits = 0;
+  breaker.forgivenFence = s.lastFence;
+  remember(s, breaker);
 }
 
 /** Returns the `BreakerStatus` of a key, or undefined if the key is healthy. */

@@ -20,7 +20,7 @@ import { noNamespace } from "../../core/tables/entities.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { nameFor, ownNameFor, type Tenant, tenantOf } from "../../core/tenant.js";
 import { notePause, noteResume, type Pausable, pauseIdOf, pauseOf } from "../../lifecycle/pauses.js";
-import { describeBreaker, keyOfBreaker, remember } from "./breaker.js";
+import { describeBreaker, keyOfBreaker, remember, resetBreaker } from "./breaker.js";
 import { none } from "./columns.js";
 import {
   applyChanges,
@@ -104,12 +104,11 @@ export const limitCommands = [
     return refusal ?? changeKey(s, limit, key, false, (row) => resumeKey(flowOf(s), row));
   }),
   command(method.probeLimitKey, (s, { name, key }) =>
-    changeBreaker(s, name, key, (limit, row) => {
-      const breaker = limit.breakerOf(row);
-      if (breaker?.isTripped) breaker.probeMs = Math.min(breaker.probeMs, s.logTimeMs);
+    changeBreaker(s, name, key, (breaker) => {
+      if (breaker.isTripped) breaker.probeMs = Math.min(breaker.probeMs, s.logTimeMs);
     }),
   ),
-  command(method.resetLimitKey, (s, { name, key }) => changeBreaker(s, name, key, removeBreaker)),
+  command(method.resetLimitKey, (s, { name, key }) => changeBreaker(s, name, key, (breaker) => resetBreaker(s, breaker))),
 ];
 
 export const limitQueries = [
@@ -311,13 +310,16 @@ export function pauseOfKey(flow: FlowState, key: number) {
   return pauseOf(flow.s, pausableKey(flow.limitOf(key), flow.keys.name(key)));
 }
 
-function changeBreaker(s: State, name: string, key: string, change: (limit: Limit, key: number) => void) {
+function changeBreaker(s: State, name: string, key: string, change: (breaker: Breaker) => void) {
   if (s.level < 2) return refuse("UNSUPPORTED", "Circuit breakers need engine level 2.");
   const limit = findLimitToChange(s, name);
   if (isRefusal(limit)) return limit;
   if (limit.breakerOptions === undefined)
     return refuse("WRONG_STATE", `The limit ${quoted(name)} has no circuit breaker.`, { field: "name" });
-  return changeKey(s, limit, key, false, (row) => change(limit, row));
+  return changeKey(s, limit, key, false, (row) => {
+    const breaker = limit.breakerOf(row);
+    if (breaker !== undefined) change(breaker);
+  });
 }
 
 /** Forgets a key that has had no news. While jobs wait, as for a worker or a pause, its outage may still be going on. */

@@ -49,7 +49,7 @@ export const deletedQueueTable = defineTable({
  * - `trippedFence` is the newest fencing token from before the key tripped, so all later leases are probes. It is 0 before a trip.
  * - `probeMs` is when the next probe can start.
  * - `recoveryUnits` is the concurrency of a recovering key, and otherwise 0.
- * - `countsRetries` says that a job that had failed has succeeded since the trip.
+ * - `forgivenFence` is the newest fencing token from before the latest outage ended. Failures up to it are forgiven.
  * - `fenceMax`, `lowestFenceAside` and `asideUntilMs` choose the job for the next probe. See `probes.ts`.
  */
 export const breakerTable = defineTable({
@@ -61,13 +61,13 @@ export const breakerTable = defineTable({
     "trippedMs",
     "trippedFence",
     "probeMs",
-    "recoveryUnits",
+    "forgivenFence",
     "fenceMax",
     "lowestFenceAside",
     "asideUntilMs",
   ],
-  integers: ["failures", "probes"],
-  flags: ["isTripped", "countsRetries"],
+  integers: ["failures", "probes", "recoveryUnits"],
+  flags: ["isTripped"],
 });
 export type Breaker = RowIn<typeof breakerTable>;
 

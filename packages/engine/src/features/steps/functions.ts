@@ -85,7 +85,7 @@ export function finishFunction(run: Run, step: Step, finish: Omit<Finish, "name"
   const { failures: before, maxAttempts, irreversible } = readStep(step);
   const attempts = maxAttempts || s.jobs.maxRetries(row);
   const isOwnError = error !== undefined && !discard && !isLost;
-  const isOutage = isOwnError && scheduler?.failed(row, encodeUtf8(error), !hasFailed(step)) && attempts > 1;
+  const isOutage = isOwnError && scheduler?.failed(row, encodeUtf8(error), hasFailed(step)) && attempts > 1;
   const failures = error === undefined || isOutage ? before : before + 1;
   if (error !== undefined && !isOutage && (discard || failures >= attempts)) {
     const reason = discard ? FailureReason.DISCARDED : FailureReason.EXHAUSTED;

@@ -1129,9 +1129,9 @@ class Limits(Calls):
                 when several of its jobs fail in a row. Its jobs then wait and their failures use no attempts,
                 while one of them starts as a probe every 5 to 60 seconds. When a probe succeeds, the others
                 start gradually.
-            breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. Only the
-                first failure of each job or step counts, except after an outage, once a job that had failed has
-                succeeded. The default is 5. The largest allowed value is 1,000,000.
+            breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. A job or
+                step that keeps failing counts only once, until an outage has ended. The default is 5. The
+                largest allowed value is 1,000,000.
             breaker_give_up: How long a key can stay tripped before its failures use attempts again, in
                 seconds. The default is a day. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -3200,9 +3200,9 @@ class SyncLimits(SyncCalls):
                 when several of its jobs fail in a row. Its jobs then wait and their failures use no attempts,
                 while one of them starts as a probe every 5 to 60 seconds. When a probe succeeds, the others
                 start gradually.
-            breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. Only the
-                first failure of each job or step counts, except after an outage, once a job that had failed has
-                succeeded. The default is 5. The largest allowed value is 1,000,000.
+            breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. A job or
+                step that keeps failing counts only once, until an outage has ended. The default is 5. The
+                largest allowed value is 1,000,000.
             breaker_give_up: How long a key can stay tripped before its failures use attempts again, in
                 seconds. The default is a day. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call

@@ -59,7 +59,7 @@ class FetchedJob[In]:
     @property
     def attempt(self) -> int:
         """The number of this attempt, starting at 1. It can exceed the maximum, because each durable step has its
-        own attempts.
+        own attempts, and an outage behind a circuit breaker uses none.
         """
         value: int = self._message.attempt
         return value
