@@ -90,6 +90,9 @@ export class JobDocumentReader extends Reader {
   changedIndex = -0;
   changedIndexLo = -0;
   changedIndexHi = -0;
+  breakerFence = -0;
+  breakerFenceLo = -0;
+  breakerFenceHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -168,6 +171,9 @@ export class JobDocumentReader extends Reader {
     this.changedIndex = 0;
     this.changedIndexLo = 0;
     this.changedIndexHi = 0;
+    this.breakerFence = 0;
+    this.breakerFenceLo = 0;
+    this.breakerFenceHi = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -893,6 +899,25 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
+        case 307: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4194304) !== 0) this.hasUnknown = true;
+          seen |= 4194304;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.breakerFence = this.breakerFenceLo = short >> 2;
+            this.breakerFenceHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.breakerFence = this.hi * 4294967296 + this.lo;
+            this.breakerFenceLo = this.lo;
+            this.breakerFenceHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         case 360: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2097152) !== 0) this.hasUnknown = true;
@@ -1024,6 +1049,7 @@ export const JobDocumentTag = {
   jobsCommitted: 688,
   movedIndex: 2448,
   changedIndex: 2880,
+  breakerFence: 2456,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -1070,6 +1096,7 @@ export interface JobDocumentInit {
   jobsCommitted?: number;
   movedIndex?: number | bigint;
   changedIndex?: number | bigint;
+  breakerFence?: number | bigint;
 }
 
 let failuresOfJobDocument = 0;
@@ -1122,6 +1149,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.jobsCommitted !== undefined && init.jobsCommitted !== 0) putUint32(w, 688, init.jobsCommitted);
   if (init.undoingResultJson !== undefined && init.undoingResultJson.length > 0) putStringOrBytes(w, 2018, init.undoingResultJson);
   if (init.movedIndex !== undefined && init.movedIndex != 0) putInt64OrBigInt(w, 2448, init.movedIndex);
+  if (init.breakerFence !== undefined && init.breakerFence != 0) putInt64OrBigInt(w, 2456, init.breakerFence);
   if (init.changedIndex !== undefined && init.changedIndex != 0) putInt64OrBigInt(w, 2880, init.changedIndex);
 }
 
