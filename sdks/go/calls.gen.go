@@ -648,6 +648,10 @@ type JobInfo struct {
 	// ID, unless Corvo has created or imported the job. If Corvo creates the job again after a restore, it has a
 	// new ID but the same key.
 	StableKey string
+
+	// HiddenFields lists the fields that are left out because you lack the permission `data:read`, such as
+	// `payload`.
+	HiddenFields []string
 }
 
 // JobError is the error from one failed attempt.
@@ -1039,6 +1043,10 @@ type ScheduleInfo struct {
 	// RecentOutcomes lists how the schedule's last five finished jobs ended, newest first: `completed`, `dead` or
 	// `cancelled`. A job that you have retried appears once for each time that it finished.
 	RecentOutcomes []string
+
+	// HiddenFields lists the fields that are left out because you lack the permission `data:read`, such as
+	// `job.payload`.
+	HiddenFields []string
 }
 
 // ScheduleRun is the job that a manual run of a schedule enqueued.
@@ -1118,6 +1126,7 @@ func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
 	value.Undoing = convert.DecodeIfSet(message.GetUndoing(), decodeUndoing)
 	value.RetriedAs = message.GetRetriedAs()
 	value.StableKey = message.GetStableKey()
+	value.HiddenFields = message.GetHiddenFields()
 	return value
 }
 
@@ -1334,6 +1343,7 @@ func decodeScheduleInfo(message *corvov1.Schedule) (value ScheduleInfo) {
 	value.Set = message.GetSet()
 	value.LastRunAt = convert.TimeOf(message.GetLastRunAt())
 	value.RecentOutcomes = message.GetRecentOutcomes()
+	value.HiddenFields = message.GetHiddenFields()
 	return value
 }
 

@@ -25,7 +25,7 @@ import { layouts } from "./tenant-layouts.js";
  * repeats the walk with four shards.
  */
 const password = "the password of the walk";
-const roles = ["readonly", "worker", "app", "operator", "admin"] as const;
+const roles = ["readonly", "worker", "app", "on-call", "operator", "admin"] as const;
 let server: TestServer;
 let walkedServer: Target;
 /** `role@namespace` to key. */

@@ -4,13 +4,15 @@
 // A request that is simply invalid would prove nothing, so the outsider sends requests that the server accepts from
 // the owner, as far as a read or a dry run can show that. If a new method has no such request, the test fails. Add its
 // object to `populate`, or its fields to `samples`.
+//
+// A second pass calls every method with the role `on-call`, which must never see the data in its own tenant's jobs.
 
 import { type DescField, type DescMessage, fromJson, type JsonObject, type JsonValue } from "@bufbuild/protobuf";
 import { LiveTopicSchema } from "@corvo/gen/corvo/v1/live_pb.js";
 import { type Access, Caller, Names, namesOf, restExtensions, Scope } from "@corvo/transport";
 import { expect, it } from "vitest";
 import { accesses } from "./all-methods.js";
-import { callAny, type Outcome, targetOf } from "./call-any.js";
+import { callAny, type Outcome, targetOf, walkedTransports } from "./call-any.js";
 import { serve } from "./harness.js";
 import type { Rest } from "./rest.js";
 
@@ -25,17 +27,17 @@ interface Known {
 const secret = "classified";
 const nowhere = "http://receiver.invalid";
 
-/** Creates an object of every kind, with `text` wherever users can store text. */
-async function populate(rest: Rest, name: string, text: string): Promise<Known> {
+/** Creates an object of every kind, with `content` wherever jobs have data, and `text` wherever else users can store text. */
+async function populate(rest: Rest, name: string, text: string, content = text): Promise<Known> {
   const known: Known = { name, jobIds: [], otherIds: [], fences: {} };
   const send = async (path: string, body: object = {}, method = "POST") => {
     const response = await rest.call(method, path, body);
     expect(response.status, `${path}: ${response.text}`).toBeLessThan(300);
     return response.json;
   };
-  const data = { text };
+  const data = { text: content };
   const add = async (options = {}): Promise<string> => {
-    const { job_id } = await send("enqueue", { queue: name, payload: data, tags: data, ...options });
+    const { job_id } = await send("enqueue", { queue: name, payload: data, tags: { text }, ...options });
     known.jobIds.push(job_id);
     return job_id;
   };
@@ -54,11 +56,16 @@ async function populate(rest: Rest, name: string, text: string): Promise<Known> 
     updates: [{ ...active, start: [{ name: text, kind: "run", undo: { queue: name, payload: data } }] }],
   });
   await send("steps", { updates: [{ ...active, finish: [{ name: text, run: 1, result: data }] }] });
-  await send("output", { chunks: [{ ...active, entries: [{ text }] }] });
+  await send("output", { chunks: [{ ...active, entries: [{ text: content }] }] });
+  await send("signals", { job_id: active.job_id, name: "unread", value: data });
   await send(`fail/${(await start({ max_retries: 1 })).job_id}`, { error: text, backtrace: text });
-  await send(`ack/${(await start()).job_id}`, { result: data, usage: { cost_usd: 1, model: text } });
+  await send(`ack/${(await start()).job_id}`, {
+    result: data,
+    artifacts: [{ name, url: `data:,${content}` }],
+    usage: { cost_usd: 1, model: text },
+  });
   const agent = await start({ agent: { max_iterations: 9 } });
-  await send(`ack/${agent.job_id}`, { agent_status: "hold", hold_reason: text, checkpoint: data });
+  await send(`ack/${agent.job_id}`, { agent_status: "hold", hold_reason: text, checkpoint: data, result: data });
   const steps = [
     { name, kind: "question", wait: { question: text } },
     { name: text, kind: "call", child: { queue: name, payload: data } },
@@ -268,4 +275,38 @@ it.each([
   await attack([...changes, ...reads], [secret]);
   const after = await observe();
   for (const [read, response] of Object.entries(before)) expect.soft(after[read], read).toBe(response);
+});
+
+it("the role on-call sees no data of jobs in any response, event or export", async () => {
+  const server = await serve({ "admin-password": "open sesame", "idle-fetch-sleep": "0s" });
+  const target = targetOf(server);
+  const root = server.rest.with({ "x-api-key": "open sesame" });
+  const newKey = async (role: string): Promise<string> =>
+    (await root.post("auth/keys", { name: role, role })).json.api_key;
+  const known = await populate(root, "ours", "public", secret);
+  await server.idle();
+
+  /** Returns the methods that show the secret. The protocols take turns. */
+  async function revealing(key: string, some: Access[]): Promise<string[]> {
+    const found = new Set<string>();
+    for (const [turn, access] of some.entries())
+      for (const request of requestsFor(access, known))
+        for (const transport of access.action === "read" ? walkedTransports(access, turn) : ["connect" as const]) {
+          const { said } = (await callAny(target, transport, access, key, fromJson(access.method.input, request)))!;
+          // An export is a field of bytes, which JSON has in base64.
+          const exported = Buffer.from(/^{"data":"([^"]*)/.exec(said)?.[1] ?? "", "base64");
+          if (said.includes(secret) || exported.includes(secret)) found.add(access.method.name);
+        }
+    return [...found].sort();
+  }
+
+  const all = accesses.filter(({ caller }) => caller !== Caller.anybody);
+  const allReads = all.filter(({ action }) => action === "read");
+  // These requests do reach the data: another role finds it in every kind of response.
+  const kinds =
+    "ExportJobs GetBatch GetJob GetSchedule GetTask ListEvents ListIterations ListSteps Poll ReadOutput Subscribe";
+  const control = allReads.filter(({ method }) => kinds.split(" ").includes(method.name));
+  expect((await revealing(await newKey("readonly"), control)).join(" ")).toBe(kinds);
+  const allChanges = all.filter(({ action }) => action !== "read");
+  expect(await revealing(await newKey("on-call"), [...allReads, ...allChanges])).toEqual([]);
 });

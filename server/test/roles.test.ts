@@ -110,7 +110,7 @@ describe("roles", () => {
     ];
     const { job_id } = (await call("POST", "/enqueue", { queue: "of-app" }, app)).json;
     expect((await call("POST", `/jobs/${job_id}/cancel`, {}, worker)).json.error).toBe(
-      "insufficient role permissions: jobs:cancel is needed; use one of the built-in roles app, operator, admin, or add it to a custom role",
+      "insufficient role permissions: jobs:cancel is needed; use one of the built-in roles app, on-call, operator, admin, or add it to a custom role",
     );
     expect((await call("POST", `/jobs/${job_id}/cancel`, {}, app)).status).toBe(200);
     expect((await call("PUT", "/schedules/of-app", { cron: "@daily", job: { queue: "q" } }, app)).status).toBe(201);

@@ -247,3 +247,25 @@ test("a key for CI applies and prunes everything, but cannot delete a queue", as
   const { out, err } = await corvo("export-config", { env });
   expect([out.includes("roles"), err]).toEqual([false, expect.stringContaining("the section roles is left out")]);
 });
+
+test("a key that cannot read payloads neither exports nor saves a schedule without its payload", async () => {
+  const { corvo, apply, must, exported } = await start();
+  await must(`schedule set nightly @daily reports '{"text": "classified"}'`);
+  const env = { CORVO_API_KEY: await must("key create ada --role on-call") };
+  const { out, err } = await corvo("export-config", { env });
+  expect([out.includes("nightly"), err]).toEqual([false, expect.stringContaining("the section schedules is left out")]);
+  expect((await apply("schedules: [{name: nightly, cron: '@hourly', job: {queue: reports}}]", "", { env })).code).toBe(
+    4,
+  );
+  expect((await corvo("schedule set nightly @hourly reports", { env })).code).toBe(4);
+  expect((await exported()).schedules).toMatchObject([{ cron: "@daily", job: { payload: { text: "classified" } } }]);
+});
+
+test("a role keeps hiding data when it is edited, until a file leaves that out", async () => {
+  const { apply, must, exported } = await start();
+  await must("role set support --allow jobs:read --hide-data true");
+  await must("role set support --allow jobs:read+retry");
+  expect((await exported()).roles).toMatchObject([{ name: "support", hide_data: true }]);
+  await apply("roles: [{name: support, permissions: [{resource: jobs, actions: [read]}]}]");
+  expect((await exported()).roles[0]).not.toHaveProperty("hide_data");
+});

@@ -116,6 +116,14 @@ test("by default an agent can find out why a job failed, and can change nothing"
   });
   expect(await call(client, "search_jobs", { status: "dead" })).toMatch(/^error: .*status/s);
   await expect(call(client, "retry_job", { job_id })).rejects.toThrow("retry_job");
+
+  const { api_key } = (await rest.post("auth/keys", { name: "agent", role: "on-call" })).json;
+  const env = { ...envFor(server), CORVO_API_KEY: api_key };
+  const onCall = await connect(new StdioClientTransport({ command: process.execPath, args: [corvo, "mcp"], env }));
+  expect(JSON.parse(await call(onCall, "get_job", { job_id }))).toMatchObject({
+    job: { payload: null, hidden_fields: ["payload"], errors: [{ error: "SMTP timeout" }] },
+    latest_output: expect.stringContaining("data:read"),
+  });
 });
 
 test("with the flags, an agent operates jobs and queues, and gets a job's result without the tasks extension", async () => {

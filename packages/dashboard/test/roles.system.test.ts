@@ -56,7 +56,9 @@ it("tells somebody with an application's key which role the live pages need", as
   await page.getByText("No live updates").waitFor();
   for (const path of ["", "queues", "workers"]) {
     await page.goto(`${url}/ui/${path}`);
-    await page.getByRole("heading", { name: "This page needs the role readonly, operator or admin" }).waitFor();
+    await page
+      .getByRole("heading", { name: "This page needs the role readonly, on-call, operator or admin" })
+      .waitFor();
     await page.clock.fastForward(30_000);
     const text = await page.locator("main").innerText();
     expect(text).toContain("live:read");

@@ -8,9 +8,12 @@ import { decodeUtf8 } from "./utf8.js";
 type Source<K extends string> =
   K | `${K}Ms` | (K extends `${infer Start}At` ? `${Start}Ms` : K extends `${infer Start}Json` ? Start : never);
 
+/** No record has `hiddenFields`, which the server sets when it sends a response. */
+type Filled<M> = Exclude<keyof M & string, `$${string}` | "hiddenFields">;
+
 /** The fields of the message `M` for which the record `R` has no property. */
 type Missing<M, R> = {
-  [K in Exclude<keyof M & string, `$${string}`> as [Source<K> & keyof R] extends [never] ? K : never]: unknown;
+  [K in Filled<M> as [Source<K> & keyof R] extends [never] ? K : never]: unknown;
 };
 
 /**

@@ -863,7 +863,7 @@ type KeyOptions struct {
 	// Namespace is the namespace that the key belongs to. The default is your own namespace.
 	Namespace *string
 
-	// Role is the key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the name of a
+	// Role is the key's main role: `readonly` (the default), `worker`, `app`, `on-call`, `operator`, `admin`, or a
 	// custom role. An unknown role grants no permissions until you create it. The server's first enabled key must
 	// be an `admin` key for all queues in the `default` namespace that never expires, so that you can create more
 	// keys with it.
@@ -2889,6 +2889,10 @@ type IterationInfo struct {
 
 	// At is when the worker acknowledged the iteration.
 	At time.Time
+
+	// HiddenFields lists the fields that are left out because you lack the permission `data:read`, such as
+	// `result`.
+	HiddenFields []string
 }
 
 // PolicyInfo is a rule that holds agent jobs until a person approves them. Corvo checks the policy's conditions
@@ -2990,7 +2994,8 @@ type Identity struct {
 
 // Capability tells you whether you may call one API method.
 type Capability struct {
-	// Method is the full name of the RPC method, for example `/corvo.v1.JobService/CancelJob`.
+	// Method is the full name of the RPC method, for example `/corvo.v1.JobService/CancelJob`. It is empty in the
+	// entry for `data:read`, the permission to read payloads, results and other data of jobs.
 	Method string
 
 	// Rest is the method's REST endpoint, for example `POST /api/v1/jobs/{job_id}/cancel`. It is empty if the
@@ -2998,6 +3003,7 @@ type Capability struct {
 	Rest string
 
 	// Permission is the permission that a custom role needs in order to call the method, for example `jobs:cancel`.
+	// It is `data:read` if the method needs that too, and you lack it.
 	Permission string
 
 	// Allowed is true if you may call the method.
@@ -3016,7 +3022,7 @@ type KeyInfo struct {
 	// Namespace is the namespace that the key belongs to.
 	Namespace string
 
-	// Role is the key's main role: `readonly`, `worker`, `app`, `operator`, `admin`, or the name of a custom role.
+	// Role is the key's main role: `readonly`, `worker`, `app`, `on-call`, `operator`, `admin`, or a custom role.
 	Role string
 
 	// QueueScope holds comma-separated patterns for the queues that the key may access. It is empty if the key may
@@ -3070,6 +3076,10 @@ type Role struct {
 	// Locked is true if you can manage other roles but not this role, because keys or groups in other namespaces
 	// use it. Only an admin of the `default` namespace can change or delete such a role.
 	Locked bool
+
+	// HideData is true if the role takes the permission `data:read` from its keys and users, unless another of
+	// their roles grants it.
+	HideData bool
 }
 
 // Permission is a set of actions that a custom role may perform on one kind of resource.
@@ -3475,6 +3485,10 @@ type BatchInfo struct {
 
 	// CompletedAt is when the batch's last job finished.
 	CompletedAt time.Time
+
+	// HiddenFields lists the fields that are left out because you lack the permission `data:read`, such as
+	// `callback_payload`.
+	HiddenFields []string
 }
 
 // ChainInfo is a chain and its progress.
@@ -3660,6 +3674,10 @@ type FoundJob struct {
 	// UndoneCount is how many of those undos have completed or were skipped. A finished job has rolled back if this
 	// is not 0 and equals `UndoCount`.
 	UndoneCount int
+
+	// HiddenFields lists the fields that are left out because you lack the permission `data:read`, such as
+	// `payload`.
+	HiddenFields []string
 }
 
 // BudgetInfo is a spending limit in US dollars, per day, per job or both.
@@ -5086,6 +5104,7 @@ func decodeIterationInfo(message *corvov1.Iteration) (value IterationInfo) {
 	value.Provider = message.GetProvider()
 	value.CostUSD = message.GetCostUsd()
 	value.At = convert.TimeOf(message.GetCreatedAt())
+	value.HiddenFields = message.GetHiddenFields()
 	return value
 }
 
@@ -5182,6 +5201,7 @@ func decodeRole(message *corvov1.Role) (value Role) {
 	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
 	value.UpdatedAt = convert.TimeOf(message.GetUpdatedAt())
 	value.Locked = message.GetLocked()
+	value.HideData = message.GetHideData()
 	return value
 }
 
@@ -5463,6 +5483,7 @@ func decodeBatchInfo(message *corvov1.Batch) (value BatchInfo) {
 	value.CallbackJobID = message.GetCallbackJobId()
 	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
 	value.CompletedAt = convert.TimeOf(message.GetCompletedAt())
+	value.HiddenFields = message.GetHiddenFields()
 	return value
 }
 
@@ -5550,6 +5571,7 @@ func decodeFoundJob(message *corvov1.JobSummary) (value FoundJob) {
 	value.Awaited = convert.DecodeIfSet(message.GetAwaited(), decodeAwaitedStep)
 	value.UndoCount = int(message.GetUndoCount())
 	value.UndoneCount = int(message.GetUndoneCount())
+	value.HiddenFields = message.GetHiddenFields()
 	return value
 }
 

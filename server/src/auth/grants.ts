@@ -3,7 +3,7 @@
 import { scopeWithin } from "@corvo/protocol";
 import { rejected } from "@corvo/transport";
 import { readGrant } from "../config/sso-settings.js";
-import { type HttpAccess, httpAccesses } from "./http-access.js";
+import { dataAccess, type HttpAccess, httpAccesses } from "./http-access.js";
 import type { Directory } from "./key-directory.js";
 import type { Identity, Principal } from "./principal.js";
 import { forbidden } from "./refusals.js";
@@ -30,7 +30,7 @@ export class Granting {
   ) {}
 
   private accesses(): HttpAccess[] {
-    return [...this.rules(), ...httpAccesses()];
+    return [...this.rules(), ...httpAccesses(), dataAccess];
   }
 
   /** Throws if one of the roles has permissions that the caller does not have. */
@@ -76,7 +76,8 @@ export class Granting {
     this.assertHasPermissions(who.identity, (access) => wanted.allows(access));
     const before = this.directory.roles.get(role)?.role ?? new CustomRole([]);
     if (before.text === wanted.text) return;
-    if (this.accesses().some((access) => wanted.allows(access) && !before.allows(access)))
+    const revealsData = before.hidesData && !wanted.hidesData;
+    if (revealsData || this.accesses().some((access) => wanted.allows(access) && !before.allows(access)))
       this.assertMayExtendRole(who, role);
     this.assertMayChangeRole(who, role);
   }

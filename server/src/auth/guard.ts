@@ -15,7 +15,7 @@ import { bulkProgressRoute, eventsRoute, type HttpAccess, httpAccess } from "./h
 import { isJobToken, JobTokens } from "./job-tokens.js";
 import { Directory, generatedKeyPattern, unauthenticated } from "./key-directory.js";
 import { WatchedCalls } from "./open-calls.js";
-import { denied, lacksPermission } from "./permissions.js";
+import { denied, lacksPermission, neededBy } from "./permissions.js";
 import { defaultNamespace, type Identity, limitNames, Principal, principalOf } from "./principal.js";
 import { PrincipalCache } from "./principal-cache.js";
 import type { ProtectedMode } from "./protected-mode.js";
@@ -34,6 +34,7 @@ import { SigningKeys } from "./signing-keys.js";
 import { SingleSignOn } from "./single-sign-on.js";
 import type { SignedIn } from "./sso-token-users.js";
 import { RateLimiter } from "./token-buckets.js";
+import { guardUserData } from "./user-data.js";
 import { blocked, WrongCredentials } from "./wrong-credentials.js";
 
 export interface GuardOptions extends CallLimitOptions {
@@ -258,7 +259,9 @@ export class Guard {
    */
   denyPart(call: Call, access: HttpAccess): RpcError {
     const header = (name: string) => call.header(name);
-    return this.deny(principalOf(call)!, lacksPermission(access), { header, peer: call.peer, access, call });
+    const principal = principalOf(call)!;
+    const refusal = lacksPermission(neededBy(principal.identity, access));
+    return this.deny(principal, refusal, { header, peer: call.peer, access, call });
   }
 
   noteDenied(principal: Principal, what: string, why: string): void {
@@ -365,7 +368,7 @@ export class Guard {
       const access = ruleOfMethod(route.method);
       this.rules.set(methodPath(route.method), access);
       this.rulesOfMethods.set(route.method, access);
-      return { ...route, handler: authorizeMessages(access, route.handler, this) };
+      return { ...route, handler: authorizeMessages(access, guardUserData(access, route.handler, this), this) };
     });
   }
 

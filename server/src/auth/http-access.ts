@@ -1,7 +1,7 @@
 // Defines the access rules of the HTTP routes that are not RPCs. The rules of RPCs are declared in the protos.
 
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
-import { type Access, accessOf, Caller, restExtensions, Scope } from "@corvo/transport";
+import { type Access, accessOf, builtInRoles, Caller, restExtensions, Scope } from "@corvo/transport";
 
 /** An access rule that does not need to belong to an RPC method. */
 export type HttpAccess = Omit<Access, "method">;
@@ -18,14 +18,23 @@ const readersOfAll: HttpAccess = {
   cost: undefined,
   unlimited: false,
   audited: false,
-  roles: ["readonly", "operator", "admin"],
+  needsData: false,
+  roles: ["readonly", "on-call", "operator", "admin"],
 };
+
+/** The permission to read users' data, such as payloads. It belongs to no single route. */
+export const dataAccess: HttpAccess = {
+  ...readersOfAll,
+  resource: "data",
+  caller: Caller.known,
+  scope: Scope.none,
+  needsData: true,
+  roles: builtInRoles.filter((role) => role !== "on-call"),
+};
+
 const publicRoutes = new Set(["/api/v1/info"]);
 const rules = new Map<string, HttpAccess>([
-  [
-    eventsRoute,
-    { ...readersOfAll, resource: "events", scope: Scope.namespace, roles: ["readonly", "app", "operator", "admin"] },
-  ],
+  [eventsRoute, { ...readersOfAll, resource: "events", scope: Scope.namespace, roles: [...readersOfAll.roles, "app"] }],
   [outputRoute, accessOf(OutputService.method.readOutput, restExtensions)],
   [bulkProgressRoute, { ...readersOfAll, resource: "bulk", scope: Scope.namespace }],
 ]);

@@ -3,8 +3,8 @@
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type RpcError, Scope } from "@corvo/transport";
-import type { HttpAccess } from "./http-access.js";
-import { defaultNamespace, type Principal } from "./principal.js";
+import { dataAccess, type HttpAccess } from "./http-access.js";
+import { defaultNamespace, type Identity, type Principal } from "./principal.js";
 import { forbidden } from "./refusals.js";
 
 const tokenMethods = new Set<unknown>([OutputService.method.readOutput, StepService.method.signalJob]);
@@ -19,7 +19,7 @@ export function denied(principal: Principal, access: HttpAccess): RpcError | und
     return forbidden(
       "A job token can only read its job's output and send signals to it. Use an API key for this request.",
     );
-  if (!identity.may(access)) return lacksPermission(access);
+  if (!identity.may(access)) return lacksPermission(neededBy(identity, access));
   const scoped = identity.inScope !== undefined;
   switch (access.scope) {
     case Scope.cluster:
@@ -35,6 +35,11 @@ export function denied(principal: Principal, access: HttpAccess): RpcError | und
     default:
       return undefined;
   }
+}
+
+/** Returns the permission to name to a caller: `data:read` if the rule needs it and the caller lacks it, or else its own. */
+export function neededBy(identity: Identity, access: HttpAccess): HttpAccess {
+  return access.needsData && !identity.readsData ? dataAccess : access;
 }
 
 /**

@@ -6,7 +6,7 @@ import type { BlockList } from "node:net";
 import { readQueueScope, scopeWithin } from "@corvo/protocol";
 import type { Call, ClientNames, RpcError } from "@corvo/transport";
 import { clientNetwork, isIn } from "../util/addresses.js";
-import type { HttpAccess } from "./http-access.js";
+import { dataAccess, type HttpAccess } from "./http-access.js";
 import { allows, type CustomRole } from "./roles.js";
 import type { Session } from "./sessions.js";
 
@@ -82,6 +82,11 @@ export class Identity {
     allowed = allows(access, [this.role, ...this.roles], this.grants);
     this.known.set(access, allowed);
     return allowed;
+  }
+
+  /** Whether the identity has the permission `data:read`, and so may see payloads, results and other data of users. */
+  get readsData(): boolean {
+    return this.may(dataAccess);
   }
 }
 

@@ -13,5 +13,6 @@ export interface RoleRecord extends StoredRole {
 }
 
 export function roleRecord(stored: StoredRole): RoleRecord {
-  return { ...stored, role: new CustomRole(stored.request.permissions) };
+  const { permissions, name, hideData } = stored.request;
+  return { ...stored, role: new CustomRole(permissions, name, hideData) };
 }

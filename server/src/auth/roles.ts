@@ -1,7 +1,7 @@
 // Decides whether a set of built-in and custom roles allows a method.
 
 import { builtInRoles, Caller } from "@corvo/transport";
-import type { HttpAccess } from "./http-access.js";
+import { dataAccess, type HttpAccess } from "./http-access.js";
 
 /** A permission of a custom role. */
 export interface Grant {
@@ -17,12 +17,16 @@ export class CustomRole {
   private readonly known = new WeakMap<HttpAccess, boolean>();
   /** The total number of resources and actions that the role lists. */
   readonly size: number;
-  /** The permissions as text, for comparing two roles. */
+  /** The role's settings as text, for comparing two roles. */
   readonly text: string;
 
-  constructor(private readonly permissions: readonly Grant[]) {
+  constructor(
+    private readonly permissions: readonly Grant[],
+    readonly name = "",
+    readonly hidesData = false,
+  ) {
     this.size = permissions.reduce((sum, { actions }) => sum + 1 + actions.length, 0);
-    this.text = JSON.stringify(permissions.map(({ resource, actions }) => [resource, actions]));
+    this.text = JSON.stringify([hidesData, permissions.map(({ resource, actions }) => [resource, actions])]);
   }
 
   allows(access: HttpAccess): boolean {
@@ -44,9 +48,18 @@ export function isBuiltIn(role: string): boolean {
  * in that list.
  */
 export function allows(access: HttpAccess, roles: readonly string[], custom: readonly CustomRole[]): boolean {
+  // A custom role that is older than the built-in role of the same name keeps that name.
+  const builtIn = roles.filter((name) => !custom.some((role) => role.name === name));
+  const isGrantedBy = (wanted: HttpAccess, some: readonly CustomRole[]): boolean =>
+    builtIn.some((role) => wanted.roles.includes(role)) || some.some((role) => role.allows(wanted));
+
+  // Only a caller with a role that hides data has to be granted `data:read`, and that role cannot grant it.
+  const notHiding = custom.filter((role) => !role.hidesData);
+  const hidesData = builtIn.includes("on-call") || notHiding.length < custom.length;
+  if (access.needsData && hidesData && !isGrantedBy(dataAccess, notHiding)) return false;
+
   if (access.caller === Caller.anybody || access.caller === Caller.known) return true;
-  if (access.parts !== undefined) return access.parts.some((part) => allows(part, roles, custom));
-  return roles.some((role) => access.roles.includes(role)) || custom.some((role) => role.allows(access));
+  return (access.parts ?? [access]).some((part) => isGrantedBy(part, custom));
 }
 
 /**

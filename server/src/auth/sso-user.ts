@@ -118,7 +118,7 @@ export function samlUser(header: (name: string) => string | undefined, settings:
 }
 
 /** The built-in roles, strongest first. A user's strongest role becomes the main role of their identity. */
-const strongest = ["admin", "operator", "app", "worker", "readonly"];
+const strongest = ["admin", "operator", "on-call", "app", "worker", "readonly"];
 
 /**
  * Chooses the namespace whose roles apply to a single sign-on user's call. The first rule that matches decides:

@@ -60,7 +60,9 @@ type Iteration struct {
 	// The cost of this iteration in US dollars.
 	CostUsd float64 `protobuf:"fixed64,14,opt,name=cost_usd,json=costUsd,proto3" json:"cost_usd,omitempty"`
 	// When the worker acknowledged the iteration.
-	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	// The fields that are left out because you lack the permission `data:read`, such as `result`.
+	HiddenFields  []string `protobuf:"bytes,350,rep,name=hidden_fields,json=hiddenFields,proto3" json:"hidden_fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -196,6 +198,13 @@ func (x *Iteration) GetCostUsd() float64 {
 func (x *Iteration) GetCreatedAt() *timestamppb.Timestamp {
 	if x != nil {
 		return x.CreatedAt
+	}
+	return nil
+}
+
+func (x *Iteration) GetHiddenFields() []string {
+	if x != nil {
+		return x.HiddenFields
 	}
 	return nil
 }
@@ -1043,16 +1052,16 @@ var File_corvo_v1_agent_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_agent_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/agent.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb3\x04\n" +
+	"\x14corvo/v1/agent.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdf\x04\n" +
 	"\tIteration\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12$\n" +
 	"\titeration\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\titeration\x12\x1e\n" +
-	"\x06status\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12/\n" +
-	"\x0fcheckpoint_json\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x0echeckpointJson\x12\x1f\n" +
+	"\x06status\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x122\n" +
+	"\x0fcheckpoint_json\x18\x05 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xf0\x15\x01R\x0echeckpointJson\x12\x1f\n" +
 	"\vhold_reason\x18\x06 \x01(\tR\n" +
-	"holdReason\x12'\n" +
-	"\vresult_json\x18\a \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\n" +
+	"holdReason\x12*\n" +
+	"\vresult_json\x18\a \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xf0\x15\x01R\n" +
 	"resultJson\x12!\n" +
 	"\finput_tokens\x18\b \x01(\x03R\vinputTokens\x12#\n" +
 	"\routput_tokens\x18\t \x01(\x03R\foutputTokens\x122\n" +
@@ -1063,7 +1072,8 @@ const file_corvo_v1_agent_proto_rawDesc = "" +
 	"\bprovider\x18\r \x01(\tR\bprovider\x12\x19\n" +
 	"\bcost_usd\x18\x0e \x01(\x01R\acostUsd\x129\n" +
 	"\n" +
-	"created_at\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\"L\n" +
+	"created_at\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12$\n" +
+	"\rhidden_fields\x18\xde\x02 \x03(\tR\fhiddenFields\"L\n" +
 	"\x15ListIterationsRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"{\n" +

@@ -347,12 +347,14 @@ func (x *WhoAmIResponse) GetLogIndex() uint64 {
 // Tells you whether you may call one API method.
 type Capability struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The full name of the RPC method, for example `/corvo.v1.JobService/CancelJob`.
+	// The full name of the RPC method, for example `/corvo.v1.JobService/CancelJob`. It is empty in the entry for
+	// `data:read`, the permission to read payloads, results and other data of jobs.
 	Method string `protobuf:"bytes,1,opt,name=method,proto3" json:"method,omitempty"`
 	// The method's REST endpoint, for example `POST /api/v1/jobs/{job_id}/cancel`. It is empty if the method has no REST
 	// endpoint.
 	Rest string `protobuf:"bytes,2,opt,name=rest,proto3" json:"rest,omitempty"`
-	// The permission that a custom role needs in order to call the method, for example `jobs:cancel`.
+	// The permission that a custom role needs in order to call the method, for example `jobs:cancel`. It is
+	// `data:read` if the method needs that too, and you lack it.
 	Permission string `protobuf:"bytes,3,opt,name=permission,proto3" json:"permission,omitempty"`
 	// True if you may call the method.
 	Allowed       bool `protobuf:"varint,4,opt,name=allowed,proto3" json:"allowed,omitempty"`
@@ -428,7 +430,7 @@ type ApiKey struct {
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// The namespace that the key belongs to.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// The key's main role: `readonly`, `worker`, `app`, `operator`, `admin`, or the name of a custom role.
+	// The key's main role: `readonly`, `worker`, `app`, `on-call`, `operator`, `admin`, or a custom role.
 	Role string `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"`
 	// Comma-separated patterns for the queues that the key may access. It is empty if the key may access all queues.
 	QueueScope string `protobuf:"bytes,5,opt,name=queue_scope,json=queueScope,proto3" json:"queue_scope,omitempty"`
@@ -668,7 +670,7 @@ type SetApiKeyRequest struct {
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// The namespace that the key belongs to. The default is your own namespace.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// The key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the name of a custom role.
+	// The key's main role: `readonly` (the default), `worker`, `app`, `on-call`, `operator`, `admin`, or a custom role.
 	// An unknown role grants no permissions until you create it. The server's first enabled key must be an `admin` key
 	// for all queues in the `default` namespace that never expires, so that you can create more keys with it.
 	Role string `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"`
@@ -1042,7 +1044,9 @@ type Role struct {
 	// admin of the `default` namespace can change or delete such a role.
 	Locked bool `protobuf:"varint,5,opt,name=locked,proto3" json:"locked,omitempty"`
 	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
-	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
+	Version string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
+	// True if the role takes the permission `data:read` from its keys and users, unless another of their roles grants it.
+	HideData      bool `protobuf:"varint,350,opt,name=hide_data,json=hideData,proto3" json:"hide_data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1117,6 +1121,13 @@ func (x *Role) GetVersion() string {
 		return x.Version
 	}
 	return ""
+}
+
+func (x *Role) GetHideData() bool {
+	if x != nil {
+		return x.HideData
+	}
+	return false
 }
 
 // The parameters of `ListRoles`.
@@ -1239,8 +1250,11 @@ type SetRoleRequest struct {
 	// Saves the change only if the role still has this `version`, and otherwise fails with `SETTING_CHANGED`. Use `none`
 	// to require that it does not exist yet.
 	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Takes the permission `data:read` from the keys and users that have this role, as the built-in role `on-call` does.
+	// They keep it if another of their roles grants it. If you omit this field, an existing role keeps its setting.
+	HideData      *bool `protobuf:"varint,350,opt,name=hide_data,json=hideData,proto3,oneof" json:"hide_data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetRoleRequest) Reset() {
@@ -1306,6 +1320,13 @@ func (x *SetRoleRequest) GetExpectedVersion() string {
 		return x.ExpectedVersion
 	}
 	return ""
+}
+
+func (x *SetRoleRequest) GetHideData() bool {
+	if x != nil && x.HideData != nil {
+		return *x.HideData
+	}
+	return false
 }
 
 // The result of `SetRole`.
@@ -3305,7 +3326,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\n" +
 	"Permission\x12$\n" +
 	"\bresource\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04X\x01`@R\bresource\x12)\n" +
-	"\aactions\x18\x02 \x03(\tB\x0f\x8a\xb5\x18\vX\x01hd\xa2\x01\x04X\x01`@R\aactions\"\x93\x02\n" +
+	"\aactions\x18\x02 \x03(\tB\x0f\x8a\xb5\x18\vX\x01hd\xa2\x01\x04X\x01`@R\aactions\"\xb1\x02\n" +
 	"\x04Role\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12>\n" +
 	"\vpermissions\x18\x02 \x03(\v2\x14.corvo.v1.PermissionB\x06\x8a\xb5\x18\x02\x18\x01R\vpermissions\x12A\n" +
@@ -3314,19 +3335,23 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\n" +
 	"updated_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tupdatedAt\x12\x16\n" +
 	"\x06locked\x18\x05 \x01(\bR\x06locked\x12\x19\n" +
-	"\aversion\x18\x93\x02 \x01(\tR\aversion\"0\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\x12\x1c\n" +
+	"\thide_data\x18\xde\x02 \x01(\bR\bhideData\"0\n" +
 	"\x10ListRolesRequest\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"g\n" +
 	"\x11ListRolesResponse\x12,\n" +
 	"\x05roles\x18\x01 \x03(\v2\x0e.corvo.v1.RoleB\x06\x8a\xb5\x18\x02\x18\x01R\x05roles\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x83\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xbd\x03\n" +
 	"\x0eSetRoleRequest\x12\xa1\x01\n" +
 	"\x04name\x18\x01 \x01(\tB\x8c\x01\x8a\xb5\x18\x87\x01X\x01`@\x92\x01\x1a[A-Za-z0-9][A-Za-z0-9._-]*\xaa\x01cInvalid name %: use letters, digits, dots, dashes or underscores, and start with a letter or digit.R\x04name\x12@\n" +
 	"\vpermissions\x18\x02 \x03(\v2\x14.corvo.v1.PermissionB\b\x8a\xb5\x18\x04X\x01hdR\vpermissions\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
-	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion\x12*\n" +
+	"\thide_data\x18\xde\x02 \x01(\bB\a\x8a\xb5\x18\x03\xf8\x02\x02H\x00R\bhideData\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\f\n" +
+	"\n" +
+	"_hide_data\"1\n" +
 	"\x0fSetRoleResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x87\x01\n" +
 	"\x11DeleteRoleRequest\x12\x1c\n" +
@@ -3466,7 +3491,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x1cFinishProviderSignInResponse\x12$\n" +
 	"\tprincipal\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tprincipal\x129\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt2\xdc\x16\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt2\xe5\x16\n" +
 	"\vAuthService\x12\x84\x01\n" +
 	"\rGetAuthStatus\x12\x1e.corvo.v1.GetAuthStatusRequest\x1a\x1f.corvo.v1.GetAuthStatusResponse\"2\xa2\xb5\x18\x10\n" +
 	"\x04auth\x12\x04read\x18\x03 \x01\x82\xd3\xe4\x93\x02\x15\x12\x13/api/v1/auth/status\x90\x02\x01\x12o\n" +
@@ -3483,14 +3508,14 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x04auth\x12\x06delete\x18\a \x04\xaa\xb5\x18\x02\b4\x82\xd3\xe4\x93\x02\x16:\x01**\x11/api/v1/auth/keys\x12\x90\x01\n" +
 	"\tListRoles\x12\x1a.corvo.v1.ListRolesRequest\x1a\x1b.corvo.v1.ListRolesResponse\"J\x92\xb5\x18\x0e2\n" +
 	"AUTH_ERRORH\x01\xa2\xb5\x18\x10\n" +
-	"\x04auth\x12\x04read\x18\x03 \x01\x82\xd3\xe4\x93\x02\x1bb\x05roles\x12\x12/api/v1/auth/roles\x90\x02\x01\x12\x8a\x01\n" +
-	"\aSetRole\x12\x18.corvo.v1.SetRoleRequest\x1a\x19.corvo.v1.SetRoleResponse\"J\x92\xb5\x18\x0e2\n" +
-	"AUTH_ERRORH\x01\xa2\xb5\x18\x11\n" +
-	"\x04auth\x12\x05write\x18\x06 \x05\xaa\xb5\x18\x02\b5\x82\xd3\xe4\x93\x02\x17:\x01*\"\x12/api/v1/auth/roles\x12\x98\x01\n" +
+	"\x04auth\x12\x04read\x18\x03 \x01\x82\xd3\xe4\x93\x02\x1bb\x05roles\x12\x12/api/v1/auth/roles\x90\x02\x01\x12\x8d\x01\n" +
+	"\aSetRole\x12\x18.corvo.v1.SetRoleRequest\x1a\x19.corvo.v1.SetRoleResponse\"M\x92\xb5\x18\x0e2\n" +
+	"AUTH_ERRORH\x01\xa2\xb5\x18\x14\n" +
+	"\x04auth\x12\x05write\x18\x06 \x05\xf0\x15\x01\xaa\xb5\x18\x02\b5\x82\xd3\xe4\x93\x02\x17:\x01*\"\x12/api/v1/auth/roles\x12\x9b\x01\n" +
 	"\n" +
-	"DeleteRole\x12\x1b.corvo.v1.DeleteRoleRequest\x1a\x1c.corvo.v1.DeleteRoleResponse\"O\x92\xb5\x18\x0e2\n" +
-	"AUTH_ERRORH\x01\xa2\xb5\x18\x12\n" +
-	"\x04auth\x12\x06delete\x18\x06 \x05\xaa\xb5\x18\x02\b6\x82\xd3\xe4\x93\x02\x1b*\x19/api/v1/auth/roles/{name}\x12\xa2\x01\n" +
+	"DeleteRole\x12\x1b.corvo.v1.DeleteRoleRequest\x1a\x1c.corvo.v1.DeleteRoleResponse\"R\x92\xb5\x18\x0e2\n" +
+	"AUTH_ERRORH\x01\xa2\xb5\x18\x15\n" +
+	"\x04auth\x12\x06delete\x18\x06 \x05\xf0\x15\x01\xaa\xb5\x18\x02\b6\x82\xd3\xe4\x93\x02\x1b*\x19/api/v1/auth/roles/{name}\x12\xa2\x01\n" +
 	"\fListKeyRoles\x12\x1d.corvo.v1.ListKeyRolesRequest\x1a\x1e.corvo.v1.ListKeyRolesResponse\"S\x92\xb5\x18\x0e2\n" +
 	"AUTH_ERRORH\x01\xa2\xb5\x18\x10\n" +
 	"\x04auth\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02$\x12\"/api/v1/auth/keys/{key_hash}/roles\x90\x02\x01\x12\xa3\x01\n" +
@@ -3503,10 +3528,10 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x04auth\x12\x06delete\x18\a \x04\xaa\xb5\x18\x02\b8\x82\xd3\xe4\x93\x02+*)/api/v1/auth/keys/{key_hash}/roles/{role}\x12\x9e\x01\n" +
 	"\x0eGetSsoSettings\x12\x1f.corvo.v1.GetSsoSettingsRequest\x1a .corvo.v1.GetSsoSettingsResponse\"I\x92\xb5\x18\x0e2\n" +
 	"AUTH_ERRORH\x01\xa2\xb5\x18\x14\n" +
-	"\bsettings\x12\x04read\x18\x03 \x05\x82\xd3\xe4\x93\x02\x16\x12\x14/api/v1/settings/sso\x90\x02\x01\x12\xa5\x01\n" +
-	"\x0eSetSsoSettings\x12\x1f.corvo.v1.SetSsoSettingsRequest\x1a .corvo.v1.SetSsoSettingsResponse\"P\x92\xb5\x18\x0e2\n" +
-	"AUTH_ERRORH\x01\xa2\xb5\x18\x15\n" +
-	"\bsettings\x12\x05write\x18\x06 \x05\xaa\xb5\x18\x02\b<\x82\xd3\xe4\x93\x02\x19:\x01*\"\x14/api/v1/settings/sso\x12\x98\x01\n" +
+	"\bsettings\x12\x04read\x18\x03 \x05\x82\xd3\xe4\x93\x02\x16\x12\x14/api/v1/settings/sso\x90\x02\x01\x12\xa8\x01\n" +
+	"\x0eSetSsoSettings\x12\x1f.corvo.v1.SetSsoSettingsRequest\x1a .corvo.v1.SetSsoSettingsResponse\"S\x92\xb5\x18\x0e2\n" +
+	"AUTH_ERRORH\x01\xa2\xb5\x18\x18\n" +
+	"\bsettings\x12\x05write\x18\x06 \x05\xf0\x15\x01\xaa\xb5\x18\x02\b<\x82\xd3\xe4\x93\x02\x19:\x01*\"\x14/api/v1/settings/sso\x12\x98\x01\n" +
 	"\x13GetIdentityProvider\x12$.corvo.v1.GetIdentityProviderRequest\x1a%.corvo.v1.GetIdentityProviderResponse\"4\xa2\xb5\x18\x10\n" +
 	"\x04auth\x12\x04read\x18\x01 \x01\x82\xd3\xe4\x93\x02\x17\x12\x15/api/v1/auth/provider\x90\x02\x01\x12\xaf\x01\n" +
 	"\x13BeginProviderSignIn\x12$.corvo.v1.BeginProviderSignInRequest\x1a%.corvo.v1.BeginProviderSignInResponse\"K\x92\xb5\x18\f2\n" +
@@ -3655,6 +3680,7 @@ func file_corvo_v1_auth_proto_init() {
 		return
 	}
 	file_corvo_v1_auth_proto_msgTypes[8].OneofWrappers = []any{}
+	file_corvo_v1_auth_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -497,7 +497,9 @@ type Batch struct {
 	// When the batch was created.
 	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	// When the batch's last job finished.
-	CompletedAt   *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=completed_at,json=completedAt,proto3" json:"completed_at,omitempty"`
+	CompletedAt *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=completed_at,json=completedAt,proto3" json:"completed_at,omitempty"`
+	// The fields that are left out because you lack the permission `data:read`, such as `callback_payload`.
+	HiddenFields  []string `protobuf:"bytes,350,rep,name=hidden_fields,json=hiddenFields,proto3" json:"hidden_fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -619,6 +621,13 @@ func (x *Batch) GetCreatedAt() *timestamppb.Timestamp {
 func (x *Batch) GetCompletedAt() *timestamppb.Timestamp {
 	if x != nil {
 		return x.CompletedAt
+	}
+	return nil
+}
+
+func (x *Batch) GetHiddenFields() []string {
+	if x != nil {
+		return x.HiddenFields
 	}
 	return nil
 }
@@ -1399,7 +1408,7 @@ const file_corvo_v1_batch_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"_\n" +
 	"\x10GetBatchResponse\x12%\n" +
 	"\x05batch\x18\x01 \x01(\v2\x0f.corvo.v1.BatchR\x05batch\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xa2\x04\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xcb\x04\n" +
 	"\x05Batch\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x04R\x02id\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1c\n" +
@@ -1409,13 +1418,14 @@ const file_corvo_v1_batch_proto_rawDesc = "" +
 	"\x06failed\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06failed\x12$\n" +
 	"\tcancelled\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tcancelled\x12 \n" +
 	"\adeleted\x18\b \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\x12-\n" +
-	"\x0ecallback_queue\x18\t \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\rcallbackQueue\x12:\n" +
+	"\x0ecallback_queue\x18\t \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\rcallbackQueue\x12=\n" +
 	"\x15callback_payload_json\x18\n" +
-	" \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x13callbackPayloadJson\x12.\n" +
+	" \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xf0\x15\x01R\x13callbackPayloadJson\x12.\n" +
 	"\x0fcallback_job_id\x18\v \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\rcallbackJobId\x129\n" +
 	"\n" +
 	"created_at\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12=\n" +
-	"\fcompleted_at\x18\r \x01(\v2\x1a.google.protobuf.TimestampR\vcompletedAt\"\xa7\x02\n" +
+	"\fcompleted_at\x18\r \x01(\v2\x1a.google.protobuf.TimestampR\vcompletedAt\x12$\n" +
+	"\rhidden_fields\x18\xde\x02 \x03(\tR\fhiddenFields\"\xa7\x02\n" +
 	"\x12ListBatchesRequest\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\xa3\x01\n" +
 	"\x06cursor\x18\x02 \x01(\tB\x8a\x01\x8a\xb5\x18\x85\x01\x92\x01![0-9]{1,15}([.][0-9]{1,15}){0,15}\xaa\x01^Invalid cursor %: pass the value from the previous response, or omit it to get the first page.R\x06cursor\x127\n" +

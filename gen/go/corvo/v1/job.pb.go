@@ -542,7 +542,9 @@ type Job struct {
 	// the job's data, its keys, its start time and its links to other jobs.
 	Options *EnqueueRequest `protobuf:"bytes,315,opt,name=options,proto3" json:"options,omitempty"`
 	// The position in the replicated log at which `ChangeJob` last changed the job, or 0 if it never has.
-	ChangedIndex  uint64 `protobuf:"varint,360,opt,name=changed_index,json=changedIndex,proto3" json:"changed_index,omitempty"`
+	ChangedIndex uint64 `protobuf:"varint,360,opt,name=changed_index,json=changedIndex,proto3" json:"changed_index,omitempty"`
+	// The fields that are left out because you lack the permission `data:read`, such as `payload`.
+	HiddenFields  []string `protobuf:"bytes,350,rep,name=hidden_fields,json=hiddenFields,proto3" json:"hidden_fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1023,6 +1025,13 @@ func (x *Job) GetChangedIndex() uint64 {
 		return x.ChangedIndex
 	}
 	return 0
+}
+
+func (x *Job) GetHiddenFields() []string {
+	if x != nil {
+		return x.HiddenFields
+	}
+	return nil
 }
 
 // A job that another job depends on.
@@ -3331,12 +3340,12 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\x12)\n" +
 	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\x12\x1d\n" +
 	"\n" +
-	"error_type\x18h \x01(\tR\terrorType\"\xdd\x15\n" +
+	"error_type\x18h \x01(\tR\terrorType\"\x92\x16\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
-	"\x05state\x18\x03 \x01(\x0e2\x12.corvo.v1.JobStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12+\n" +
-	"\fpayload_json\x18\x04 \x01(\tB\b\x8a\xb5\x18\x04\b\x01\x18\x01R\vpayloadJson\x12\"\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x12.corvo.v1.JobStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12.\n" +
+	"\fpayload_json\x18\x04 \x01(\tB\v\x8a\xb5\x18\a\b\x01\x18\x01\xf0\x15\x01R\vpayloadJson\x12\"\n" +
 	"\bpriority\x18\x05 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\bpriority\x12 \n" +
 	"\aattempt\x18\x06 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\aattempt\x12'\n" +
 	"\vmax_retries\x18\a \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
@@ -3351,10 +3360,10 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"unique_key\x18\v \x01(\tR\tuniqueKey\x12\x1b\n" +
 	"\tworker_id\x18\f \x01(\tR\bworkerId\x12\"\n" +
 	"\bhostname\x18\r \x01(\tB\x06\x8a\xb5\x18\x02@\tR\bhostname\x12#\n" +
-	"\ttags_json\x18\x0e \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\btagsJson\x12+\n" +
-	"\rprogress_json\x18\x0f \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\fprogressJson\x12/\n" +
-	"\x0fcheckpoint_json\x18\x10 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x0echeckpointJson\x12'\n" +
-	"\vresult_json\x18\x11 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\n" +
+	"\ttags_json\x18\x0e \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\btagsJson\x12.\n" +
+	"\rprogress_json\x18\x0f \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xf0\x15\x01R\fprogressJson\x122\n" +
+	"\x0fcheckpoint_json\x18\x10 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xf0\x15\x01R\x0echeckpointJson\x12*\n" +
+	"\vresult_json\x18\x11 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xf0\x15\x01R\n" +
 	"resultJson\x12D\n" +
 	"\x10lease_expires_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\x0eleaseExpiresAt\x12=\n" +
 	"\fscheduled_at\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\vscheduledAt\x127\n" +
@@ -3379,8 +3388,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x0erelease_reason\x18| \x01(\tR\rreleaseReason\x12!\n" +
 	"\bchain_id\x18u \x01(\tB\x06\x8a\xb5\x18\x02@\aR\achainId\x12\"\n" +
 	"\n" +
-	"chain_step\x18v \x01(\x05H\x00R\tchainStep\x88\x01\x01\x124\n" +
-	"\x11chain_config_json\x18w \x01(\tB\b\x8a\xb5\x18\x04\b\x01@\x05R\x0fchainConfigJson\x128\n" +
+	"chain_step\x18v \x01(\x05H\x00R\tchainStep\x88\x01\x01\x127\n" +
+	"\x11chain_config_json\x18w \x01(\tB\v\x8a\xb5\x18\a\b\x01@\x05\xf0\x15\x01R\x0fchainConfigJson\x128\n" +
 	"\vwaiting_for\x18s \x03(\v2\x17.corvo.v1.JobDependencyR\n" +
 	"waitingFor\x12\x19\n" +
 	"\bbatch_id\x18t \x01(\tR\abatchId\x12(\n" +
@@ -3414,7 +3423,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"stable_key\x18\xb2\x01 \x01(\tR\tstableKey\x123\n" +
 	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptions\x12$\n" +
-	"\rchanged_index\x18\xe8\x02 \x01(\x04R\fchangedIndexB\r\n" +
+	"\rchanged_index\x18\xe8\x02 \x01(\x04R\fchangedIndex\x12$\n" +
+	"\rhidden_fields\x18\xde\x02 \x03(\tR\fhiddenFieldsB\r\n" +
 	"\v_chain_step\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
@@ -3624,7 +3634,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x15CANCEL_CAUSE_REPLACED\x10\x03\x12\x17\n" +
 	"\x13CANCEL_CAUSE_BUDGET\x10\x04\x12\x17\n" +
 	"\x13CANCEL_CAUSE_PARENT\x10\x05\x12\x19\n" +
-	"\x15CANCEL_CAUSE_DEADLOCK\x10\x062\x8e\x12\n" +
+	"\x15CANCEL_CAUSE_DEADLOCK\x10\x062\x91\x12\n" +
 	"\n" +
 	"JobService\x12z\n" +
 	"\x06GetJob\x12\x17.corvo.v1.GetJobRequest\x1a\x18.corvo.v1.GetJobResponse\"=\xa2\xb5\x18\x10\n" +
@@ -3648,10 +3658,10 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"ApproveJob\x12\x1b.corvo.v1.ApproveJobRequest\x1a\x1c.corvo.v1.ApproveJobResponse\"k\x92\xb5\x18\x132\rAPPROVE_ERROR@\x01P\x01\xa2\xb5\x18\x13\n" +
 	"\x04jobs\x12\aapprove\x18\x06 \x03\xaa\xb5\x18\r\b\r\x12\aapprove \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/api/v1/jobs/{job_id}/approve\x12\xad\x01\n" +
 	"\tRejectJob\x12\x1a.corvo.v1.RejectJobRequest\x1a\x1b.corvo.v1.RejectJobResponse\"g\x92\xb5\x18\x122\fREJECT_ERROR@\x01P\x01\xa2\xb5\x18\x12\n" +
-	"\x04jobs\x12\x06reject\x18\x06 \x03\xaa\xb5\x18\f\b\x0e\x12\x06reject \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/jobs/{job_id}/reject\x12\x9d\x01\n" +
-	"\aMoveJob\x12\x18.corvo.v1.MoveJobRequest\x1a\x19.corvo.v1.MoveJobResponse\"]\x92\xb5\x18\x0e2\n" +
-	"MOVE_ERRORP\x01\xa2\xb5\x18\x10\n" +
-	"\x04jobs\x12\x04move\x18\x06 \x03\xaa\xb5\x18\n" +
+	"\x04jobs\x12\x06reject\x18\x06 \x03\xaa\xb5\x18\f\b\x0e\x12\x06reject \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/jobs/{job_id}/reject\x12\xa0\x01\n" +
+	"\aMoveJob\x12\x18.corvo.v1.MoveJobRequest\x1a\x19.corvo.v1.MoveJobResponse\"`\x92\xb5\x18\x0e2\n" +
+	"MOVE_ERRORP\x01\xa2\xb5\x18\x13\n" +
+	"\x04jobs\x12\x04move\x18\x06 \x03\xf0\x15\x01\xaa\xb5\x18\n" +
 	"\b\x0f\x12\x04move \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/jobs/{job_id}/move\x12\xb0\x01\n" +
 	"\n" +
 	"RequeueJob\x12\x1b.corvo.v1.RequeueJobRequest\x1a\x1c.corvo.v1.RequeueJobResponse\"g\x92\xb5\x18\x0f2\rREQUEUE_ERROR\xa2\xb5\x18\x13\n" +

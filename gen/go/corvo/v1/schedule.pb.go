@@ -785,7 +785,9 @@ type Schedule struct {
 	// Who has asked for the pause that `pause_id` identifies, if that is known.
 	PausedBy string `protobuf:"bytes,300,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`
 	// When that pause began, if that is known.
-	PausedAt      *timestamppb.Timestamp `protobuf:"bytes,301,opt,name=paused_at,json=pausedAt,proto3" json:"paused_at,omitempty"`
+	PausedAt *timestamppb.Timestamp `protobuf:"bytes,301,opt,name=paused_at,json=pausedAt,proto3" json:"paused_at,omitempty"`
+	// The fields that are left out because you lack the permission `data:read`, such as `job.payload`.
+	HiddenFields  []string `protobuf:"bytes,350,rep,name=hidden_fields,json=hiddenFields,proto3" json:"hidden_fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1005,6 +1007,13 @@ func (x *Schedule) GetPausedBy() string {
 func (x *Schedule) GetPausedAt() *timestamppb.Timestamp {
 	if x != nil {
 		return x.PausedAt
+	}
+	return nil
+}
+
+func (x *Schedule) GetHiddenFields() []string {
+	if x != nil {
+		return x.HiddenFields
 	}
 	return nil
 }
@@ -1913,7 +1922,7 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"=\n" +
 	"\x19DeleteScheduleSetResponse\x12 \n" +
-	"\adeleted\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\"\xff\b\n" +
+	"\adeleted\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\"\xae\t\n" +
 	"\bSchedule\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x18\n" +
 	"\x02id\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12\x1a\n" +
@@ -1941,11 +1950,12 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\tprincipal\x18\x14 \x01(\tR\tprincipal\x12\x18\n" +
 	"\x03set\x18\x15 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x03set\x12:\n" +
 	"\vlast_run_at\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\tlastRunAt\x12'\n" +
-	"\x0frecent_outcomes\x18\x17 \x03(\tR\x0erecentOutcomes\x12\x19\n" +
-	"\aversion\x18\x93\x02 \x01(\tR\aversion\x12\"\n" +
+	"\x0frecent_outcomes\x18\x17 \x03(\tR\x0erecentOutcomes\x12\"\n" +
+	"\aversion\x18\x93\x02 \x01(\tB\a\x8a\xb5\x18\x03\xf0\x15\x01R\aversion\x12\"\n" +
 	"\bpause_id\x18\xb1\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\apauseId\x12$\n" +
 	"\tpaused_by\x18\xac\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\bpausedBy\x128\n" +
-	"\tpaused_at\x18\xad\x02 \x01(\v2\x1a.google.protobuf.TimestampR\bpausedAt\"\xe3\x01\n" +
+	"\tpaused_at\x18\xad\x02 \x01(\v2\x1a.google.protobuf.TimestampR\bpausedAt\x12$\n" +
+	"\rhidden_fields\x18\xde\x02 \x03(\tR\fhiddenFields\"\xe3\x01\n" +
 	"\x14ListSchedulesRequest\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\x96\x01\n" +
 	"\n" +
@@ -2010,12 +2020,12 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x1bCATCH_UP_POLICY_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14CATCH_UP_POLICY_LAST\x10\x01\x12\x18\n" +
 	"\x14CATCH_UP_POLICY_NONE\x10\x02\x12\x17\n" +
-	"\x13CATCH_UP_POLICY_ALL\x10\x032\xdc\x0e\n" +
-	"\x0fScheduleService\x12\xce\x01\n" +
-	"\vPutSchedule\x12\x1c.corvo.v1.PutScheduleRequest\x1a\x1d.corvo.v1.PutScheduleResponse\"\x81\x01\x92\xb5\x18 \b\xc9\x01\x12\breplaced\x18\xc8\x012\x0eSCHEDULE_ERROR\xa2\xb5\x18\x18\n" +
-	"\tschedules\x12\x05write\x18\x06 \x02@\x01\xaa\xb5\x18\x02\b\"\x82\xd3\xe4\x93\x025:\x01*Z\x1d:\x01*\x1a\x18/api/v1/schedules/{name}\"\x11/api/v1/schedules\x12\xbe\x01\n" +
-	"\x10DeclareSchedules\x12!.corvo.v1.DeclareSchedulesRequest\x1a\".corvo.v1.DeclareSchedulesResponse\"c\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x1e\n" +
-	"\rschedule-sets\x12\adeclare\x18\x06 \x02@\x01\xaa\xb5\x18\x02\b[\x82\xd3\xe4\x93\x02!:\x01*\x1a\x1c/api/v1/schedule-sets/{name}\x12\xbb\x01\n" +
+	"\x13CATCH_UP_POLICY_ALL\x10\x032\xe2\x0e\n" +
+	"\x0fScheduleService\x12\xd1\x01\n" +
+	"\vPutSchedule\x12\x1c.corvo.v1.PutScheduleRequest\x1a\x1d.corvo.v1.PutScheduleResponse\"\x84\x01\x92\xb5\x18 \b\xc9\x01\x12\breplaced\x18\xc8\x012\x0eSCHEDULE_ERROR\xa2\xb5\x18\x1b\n" +
+	"\tschedules\x12\x05write\x18\x06 \x02@\x01\xf0\x15\x01\xaa\xb5\x18\x02\b\"\x82\xd3\xe4\x93\x025:\x01*Z\x1d:\x01*\x1a\x18/api/v1/schedules/{name}\"\x11/api/v1/schedules\x12\xc1\x01\n" +
+	"\x10DeclareSchedules\x12!.corvo.v1.DeclareSchedulesRequest\x1a\".corvo.v1.DeclareSchedulesResponse\"f\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18!\n" +
+	"\rschedule-sets\x12\adeclare\x18\x06 \x02@\x01\xf0\x15\x01\xaa\xb5\x18\x02\b[\x82\xd3\xe4\x93\x02!:\x01*\x1a\x1c/api/v1/schedule-sets/{name}\x12\xbb\x01\n" +
 	"\x11DeleteScheduleSet\x12\".corvo.v1.DeleteScheduleSetRequest\x1a#.corvo.v1.DeleteScheduleSetResponse\"]\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x1b\n" +
 	"\rschedule-sets\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\b\\\x82\xd3\xe4\x93\x02\x1e*\x1c/api/v1/schedule-sets/{name}\x12\x9d\x01\n" +
 	"\rListSchedules\x12\x1e.corvo.v1.ListSchedulesRequest\x1a\x1f.corvo.v1.ListSchedulesResponse\"K\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x17\n" +

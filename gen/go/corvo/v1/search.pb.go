@@ -1108,7 +1108,9 @@ type JobSummary struct {
 	// True if `payload_json` is empty because the payload is large. Only `Poll` leaves payloads out.
 	PayloadOmitted bool `protobuf:"varint,215,opt,name=payload_omitted,json=payloadOmitted,proto3" json:"payload_omitted,omitempty"`
 	// The options that lists show, such as `time_limit_ms`. It is not set if the job has none of them.
-	Options       *EnqueueRequest `protobuf:"bytes,315,opt,name=options,proto3" json:"options,omitempty"`
+	Options *EnqueueRequest `protobuf:"bytes,315,opt,name=options,proto3" json:"options,omitempty"`
+	// The fields that are left out because you lack the permission `data:read`, such as `payload`.
+	HiddenFields  []string `protobuf:"bytes,350,rep,name=hidden_fields,json=hiddenFields,proto3" json:"hidden_fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1377,6 +1379,13 @@ func (x *JobSummary) GetPayloadOmitted() bool {
 func (x *JobSummary) GetOptions() *EnqueueRequest {
 	if x != nil {
 		return x.Options
+	}
+	return nil
+}
+
+func (x *JobSummary) GetHiddenFields() []string {
+	if x != nil {
+		return x.HiddenFields
 	}
 	return nil
 }
@@ -1960,15 +1969,16 @@ var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xaf\x11\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbb\x11\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12I\n" +
 	"\bpriority\x18\x03 \x01(\tB-\x8a\xb5\x18)\xb2\x02&critical high normal low 3 4 5 6 7 8 9R\bpriority\x124\n" +
-	"\x04tags\x18\x04 \x03(\v2 .corvo.v1.SearchFilter.TagsEntryR\x04tags\x12)\n" +
-	"\x10payload_contains\x18\x05 \x01(\tR\x0fpayloadContains\x12&\n" +
+	"\x04tags\x18\x04 \x03(\v2 .corvo.v1.SearchFilter.TagsEntryR\x04tags\x122\n" +
+	"\x10payload_contains\x18\x05 \x01(\tB\a\x8a\xb5\x18\x03\xf0\x15\x01R\x0fpayloadContains\x12)\n" +
 	"\n" +
-	"payload_jq\x18\x06 \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\bR\tpayloadJq\x12?\n" +
+	"payload_jq\x18\x06 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06\x98\x01\b\xf0\x15\x01R\tpayloadJq\x12?\n" +
 	"\rcreated_after\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\fcreatedAfter\x12A\n" +
 	"\x0ecreated_before\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\rcreatedBefore\x12C\n" +
 	"\x0fscheduled_after\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x0escheduledAfter\x12E\n" +
@@ -2018,15 +2028,16 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_key\"\xb5\x13\n" +
+	"_limit_key\"\xc1\x13\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12I\n" +
 	"\bpriority\x18\x03 \x01(\tB-\x8a\xb5\x18)\xb2\x02&critical high normal low 3 4 5 6 7 8 9R\bpriority\x129\n" +
-	"\x04tags\x18\x04 \x03(\v2%.corvo.v1.SearchJobsRequest.TagsEntryR\x04tags\x12)\n" +
-	"\x10payload_contains\x18\x05 \x01(\tR\x0fpayloadContains\x12&\n" +
+	"\x04tags\x18\x04 \x03(\v2%.corvo.v1.SearchJobsRequest.TagsEntryR\x04tags\x122\n" +
+	"\x10payload_contains\x18\x05 \x01(\tB\a\x8a\xb5\x18\x03\xf0\x15\x01R\x0fpayloadContains\x12)\n" +
 	"\n" +
-	"payload_jq\x18\x06 \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\bR\tpayloadJq\x12?\n" +
+	"payload_jq\x18\x06 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06\x98\x01\b\xf0\x15\x01R\tpayloadJq\x12?\n" +
 	"\rcreated_after\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\fcreatedAfter\x12A\n" +
 	"\x0ecreated_before\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\rcreatedBefore\x12C\n" +
 	"\x0fscheduled_after\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x0escheduledAfter\x12E\n" +
@@ -2095,13 +2106,13 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x0etotal_at_least\x18d \x01(\bR\ftotalAtLeast\x12\x18\n" +
 	"\apartial\x18e \x01(\bR\apartial\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xa0\v\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xc9\v\n" +
 	"\n" +
 	"JobSummary\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
-	"\x05state\x18\x03 \x01(\x0e2\x12.corvo.v1.JobStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12+\n" +
-	"\fpayload_json\x18\x04 \x01(\tB\b\x8a\xb5\x18\x04\b\x01\x18\x01R\vpayloadJson\x12\"\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x12.corvo.v1.JobStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12.\n" +
+	"\fpayload_json\x18\x04 \x01(\tB\v\x8a\xb5\x18\a\b\x01\x18\x01\xf0\x15\x01R\vpayloadJson\x12\"\n" +
 	"\bpriority\x18\x05 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\bpriority\x12 \n" +
 	"\aattempt\x18\x06 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\aattempt\x12'\n" +
 	"\vmax_retries\x18\a \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
@@ -2141,7 +2152,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"undo_count\x18o \x01(\rR\tundoCount\x12!\n" +
 	"\fundone_count\x18p \x01(\rR\vundoneCount\x120\n" +
 	"\x0fpayload_omitted\x18\xd7\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x0epayloadOmitted\x123\n" +
-	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptionsB\r\n" +
+	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptions\x12$\n" +
+	"\rhidden_fields\x18\xde\x02 \x03(\tR\fhiddenFieldsB\r\n" +
 	"\v_chain_step\"d\n" +
 	"\x15SearchFulltextRequest\x12\x17\n" +
 	"\x01q\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xe8\aR\x01q\x12\x14\n" +
@@ -2151,12 +2163,12 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x01q\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x01q\x12:\n" +
 	"\aresults\x18\x02 \x03(\v2\x18.corvo.v1.FulltextResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xfb\x01\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xfe\x01\n" +
 	"\x0eFulltextResult\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
-	"\x05state\x18\x03 \x01(\x0e2\x12.corvo.v1.JobStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12 \n" +
-	"\apayload\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\apayload\x12\x1a\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x12.corvo.v1.JobStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12#\n" +
+	"\apayload\x18\x04 \x01(\tB\t\x8a\xb5\x18\x05\x18\x01\xf0\x15\x01R\apayload\x12\x1a\n" +
 	"\x04tags\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04tags\x12A\n" +
 	"\n" +
 	"created_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\tcreatedAt\"\x14\n" +
@@ -2183,15 +2195,15 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\bJobCount\x12\x16\n" +
 	"\x02by\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02by\x12\x1c\n" +
 	"\x05value\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05value\x12\x1c\n" +
-	"\x05count\x18\x03 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count2\x89\x05\n" +
+	"\x05count\x18\x03 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count2\x8c\x05\n" +
 	"\rSearchService\x12\x98\x01\n" +
 	"\n" +
 	"SearchJobs\x12\x1b.corvo.v1.SearchJobsRequest\x1a\x1c.corvo.v1.SearchJobsResponse\"O\x92\xb5\x18\x142\x10VALIDATION_ERROR@\x01\xa2\xb5\x18\x12\n" +
 	"\x04jobs\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/api/v1/jobs/search\x90\x02\x01\x12\x94\x01\n" +
 	"\tCountJobs\x12\x1a.corvo.v1.CountJobsRequest\x1a\x1b.corvo.v1.CountJobsResponse\"N\x92\xb5\x18\x142\x10VALIDATION_ERROR@\x01\xa2\xb5\x18\x12\n" +
-	"\x04jobs\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x17:\x01*\"\x12/api/v1/jobs/count\x90\x02\x01\x12\xa5\x01\n" +
-	"\x0eSearchFulltext\x12\x1f.corvo.v1.SearchFulltextRequest\x1a .corvo.v1.SearchFulltextResponse\"P\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x14\n" +
-	"\x06search\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x19\x12\x17/api/v1/search/fulltext\x90\x02\x01\x12\x9d\x01\n" +
+	"\x04jobs\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x17:\x01*\"\x12/api/v1/jobs/count\x90\x02\x01\x12\xa8\x01\n" +
+	"\x0eSearchFulltext\x12\x1f.corvo.v1.SearchFulltextRequest\x1a .corvo.v1.SearchFulltextResponse\"S\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x17\n" +
+	"\x06search\x12\x04read\x18\x03 \x04@\x01\xf0\x15\x01\x82\xd3\xe4\x93\x02\x19\x12\x17/api/v1/search/fulltext\x90\x02\x01\x12\x9d\x01\n" +
 	"\vRebuildView\x12\x1c.corvo.v1.RebuildViewRequest\x1a\x1d.corvo.v1.RebuildViewResponse\"Q\x92\xb5\x18\x102\x0eINTERNAL_ERROR\xa2\xb5\x18\x12\n" +
 	"\x05admin\x12\x05write\x18\x06 \x05\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/admin/rebuild-sqliteB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 

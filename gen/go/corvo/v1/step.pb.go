@@ -468,7 +468,9 @@ type StepRecord struct {
 	// True if a later wait can name this one as its `skipped_step`.
 	Skippable bool `protobuf:"varint,43,opt,name=skippable,proto3" json:"skippable,omitempty"`
 	// Why the handler has skipped the signal that this wait received. A replay must skip it too.
-	SkipReason    string `protobuf:"bytes,44,opt,name=skip_reason,json=skipReason,proto3" json:"skip_reason,omitempty"`
+	SkipReason string `protobuf:"bytes,44,opt,name=skip_reason,json=skipReason,proto3" json:"skip_reason,omitempty"`
+	// The fields that are left out because you lack the permission `data:read`, such as `result`.
+	HiddenFields  []string `protobuf:"bytes,350,rep,name=hidden_fields,json=hiddenFields,proto3" json:"hidden_fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -774,6 +776,13 @@ func (x *StepRecord) GetSkipReason() string {
 		return x.SkipReason
 	}
 	return ""
+}
+
+func (x *StepRecord) GetHiddenFields() []string {
+	if x != nil {
+		return x.HiddenFields
+	}
+	return nil
 }
 
 // The start of a step. If the step has a record already, the server keeps the options with which it first started.
@@ -1665,7 +1674,9 @@ type UnreadSignal struct {
 	// True if the signal has parked the job, because it came after its wait had timed out. It does so only once.
 	Late bool `protobuf:"varint,220,opt,name=late,proto3" json:"late,omitempty"`
 	// True if `value_json` is left out, because the values of the earlier signals fill the response.
-	ValueOmitted  bool `protobuf:"varint,215,opt,name=value_omitted,json=valueOmitted,proto3" json:"value_omitted,omitempty"`
+	ValueOmitted bool `protobuf:"varint,215,opt,name=value_omitted,json=valueOmitted,proto3" json:"value_omitted,omitempty"`
+	// The fields that are left out because you lack the permission `data:read`, such as `value`.
+	HiddenFields  []string `protobuf:"bytes,350,rep,name=hidden_fields,json=hiddenFields,proto3" json:"hidden_fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1733,6 +1744,13 @@ func (x *UnreadSignal) GetValueOmitted() bool {
 		return x.ValueOmitted
 	}
 	return false
+}
+
+func (x *UnreadSignal) GetHiddenFields() []string {
+	if x != nil {
+		return x.HiddenFields
+	}
+	return nil
 }
 
 // A job's steps and unread signals.
@@ -2329,14 +2347,13 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05state\x18\x03 \x01(\x0e2\x13.corvo.v1.UndoStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x15\n" +
 	"\x06job_id\x18\x04 \x01(\tR\x05jobId\x12\x1c\n" +
 	"\tundecided\x18\x05 \x01(\bR\tundecided\x12\x12\n" +
-	"\x04kept\x18\x06 \x01(\bR\x04kept\"\xd6\n" +
-	"\n" +
+	"\x04kept\x18\x06 \x01(\bR\x04kept\"\x91\v\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x12.corvo.v1.StepKindB\x06\x8a\xb5\x18\x02\x18\x01R\x04kind\x121\n" +
-	"\x05state\x18\x03 \x01(\x0e2\x13.corvo.v1.StepStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12'\n" +
-	"\vresult_json\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x13.corvo.v1.StepStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12*\n" +
+	"\vresult_json\x18\x04 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xf0\x15\x01R\n" +
 	"resultJson\x12\x14\n" +
 	"\x05error\x18\x05 \x01(\tR\x05error\x12/\n" +
 	"\x06reason\x18\x06 \x01(\x0e2\x17.corvo.v1.FailureReasonR\x06reason\x12\x16\n" +
@@ -2363,9 +2380,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05usage\x18\x18 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12!\n" +
 	"\freserved_usd\x18\x19 \x01(\x01R\vreservedUsd\x12%\n" +
 	"\x0ecost_estimated\x18\x1a \x01(\bR\rcostEstimated\x12\x1f\n" +
-	"\ahold_id\x18\x1b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\x12 \n" +
-	"\vfingerprint\x18\x1c \x01(\tR\vfingerprint\x12-\n" +
-	"\x12fingerprint_fields\x182 \x01(\tR\x11fingerprintFields\x12\x1a\n" +
+	"\ahold_id\x18\x1b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\x12)\n" +
+	"\vfingerprint\x18\x1c \x01(\tB\a\x8a\xb5\x18\x03\xf0\x15\x01R\vfingerprint\x126\n" +
+	"\x12fingerprint_fields\x182 \x01(\tB\a\x8a\xb5\x18\x03\xf0\x15\x01R\x11fingerprintFields\x12\x1a\n" +
 	"\bfailures\x18\x1d \x01(\rR\bfailures\x12!\n" +
 	"\fmax_attempts\x18\x1e \x01(\rR\vmaxAttempts\x12\x12\n" +
 	"\x04runs\x18\x1f \x01(\rR\x04runs\x12 \n" +
@@ -2379,7 +2396,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"keep_steps\x18* \x03(\tR\tkeepSteps\x12\x1c\n" +
 	"\tskippable\x18+ \x01(\bR\tskippable\x12\x1f\n" +
 	"\vskip_reason\x18, \x01(\tR\n" +
-	"skipReason\"\xd2\x04\n" +
+	"skipReason\x12$\n" +
+	"\rhidden_fields\x18\xde\x02 \x03(\tR\fhiddenFields\"\xd2\x04\n" +
 	"\tStepStart\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12\x1f\n" +
 	"\x06branch\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x06branch\x12&\n" +
@@ -2464,14 +2482,15 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x10ListStepsRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1f\n" +
 	"\x06cursor\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x06cursor\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xc9\x01\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xf2\x01\n" +
 	"\fUnreadSignal\x12\x1a\n" +
-	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12%\n" +
+	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12(\n" +
 	"\n" +
-	"value_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\tvalueJson\x123\n" +
+	"value_json\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xf0\x15\x01R\tvalueJson\x123\n" +
 	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt\x12\x13\n" +
 	"\x04late\x18\xdc\x01 \x01(\bR\x04late\x12$\n" +
-	"\rvalue_omitted\x18\xd7\x01 \x01(\bR\fvalueOmitted:\x06\x9a\xb5\x18\x02\b\x01\"\xf5\x01\n" +
+	"\rvalue_omitted\x18\xd7\x01 \x01(\bR\fvalueOmitted\x12$\n" +
+	"\rhidden_fields\x18\xde\x02 \x03(\tR\fhiddenFields:\x06\x9a\xb5\x18\x02\b\x01\"\xf5\x01\n" +
 	"\x11ListStepsResponse\x122\n" +
 	"\x05steps\x18\x01 \x03(\v2\x14.corvo.v1.StepRecordB\x06\x8a\xb5\x18\x02\x18\x01R\x05steps\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x19\n" +
@@ -2548,7 +2567,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x10STEP_ACTION_PARK\x10\x02\x12\x14\n" +
 	"\x10STEP_ACTION_STOP\x10\x03\x12\x19\n" +
 	"\x15STEP_ACTION_SUSPENDED\x10\x04\x12\x1a\n" +
-	"\x16STEP_ACTION_LEASE_LOST\x10\x052\x9a\x06\n" +
+	"\x16STEP_ACTION_LEASE_LOST\x10\x052\x9d\x06\n" +
 	"\vStepService\x12\x98\x01\n" +
 	"\n" +
 	"WriteSteps\x12\x1b.corvo.v1.WriteStepsRequest\x1a\x1c.corvo.v1.WriteStepsResponse\"O\x92\xb5\x18\x0e2\n" +
@@ -2557,9 +2576,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\tListSteps\x12\x1a.corvo.v1.ListStepsRequest\x1a\x1b.corvo.v1.ListStepsResponse\":\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02\x1d\x12\x1b/api/v1/jobs/{job_id}/steps\x90\x02\x01\x12\x91\x01\n" +
 	"\fPreviewRetry\x12\x1d.corvo.v1.PreviewRetryRequest\x1a\x1e.corvo.v1.PreviewRetryResponse\"B\xa2\xb5\x18\x10\n" +
-	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02%\x12#/api/v1/jobs/{job_id}/retry-preview\x90\x02\x01\x12\xa0\x01\n" +
-	"\tSignalJob\x12\x1a.corvo.v1.SignalJobRequest\x1a\x1b.corvo.v1.SignalJobResponse\"Z\x92\xb5\x18\x102\fSIGNAL_ERROR`\x01\xa2\xb5\x18\x14\n" +
-	"\asignals\x12\x05write\x18\x05 \x03\xaa\xb5\x18\f\bp\x12\x06signal \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/signals\x12\xb5\x01\n" +
+	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02%\x12#/api/v1/jobs/{job_id}/retry-preview\x90\x02\x01\x12\xa3\x01\n" +
+	"\tSignalJob\x12\x1a.corvo.v1.SignalJobRequest\x1a\x1b.corvo.v1.SignalJobResponse\"]\x92\xb5\x18\x102\fSIGNAL_ERROR`\x01\xa2\xb5\x18\x17\n" +
+	"\asignals\x12\x05write\x18\x05 \x03\xf0\x15\x00\xaa\xb5\x18\f\bp\x12\x06signal \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/signals\x12\xb5\x01\n" +
 	"\rDeleteSignals\x12\x1e.corvo.v1.DeleteSignalsRequest\x1a\x1f.corvo.v1.DeleteSignalsResponse\"c\x92\xb5\x18\x0e2\fSIGNAL_ERROR\xa2\xb5\x18\x12\n" +
 	"\x04jobs\x12\x06delete\x18\x06 \x03\xaa\xb5\x18\x04\bx \x01\xb0\xb5\x18\x01\x82\xd3\xe4\x93\x02):\x01*\"$/api/v1/jobs/{job_id}/delete-signalsB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 

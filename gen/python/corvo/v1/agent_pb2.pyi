@@ -12,7 +12,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Iteration(_message.Message):
-    __slots__ = ("id", "job_id", "iteration", "status", "checkpoint_json", "hold_reason", "result_json", "input_tokens", "output_tokens", "cache_creation_tokens", "cache_read_tokens", "model", "provider", "cost_usd", "created_at")
+    __slots__ = ("id", "job_id", "iteration", "status", "checkpoint_json", "hold_reason", "result_json", "input_tokens", "output_tokens", "cache_creation_tokens", "cache_read_tokens", "model", "provider", "cost_usd", "created_at", "hidden_fields")
     ID_FIELD_NUMBER: _ClassVar[int]
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     ITERATION_FIELD_NUMBER: _ClassVar[int]
@@ -28,6 +28,7 @@ class Iteration(_message.Message):
     PROVIDER_FIELD_NUMBER: _ClassVar[int]
     COST_USD_FIELD_NUMBER: _ClassVar[int]
     CREATED_AT_FIELD_NUMBER: _ClassVar[int]
+    HIDDEN_FIELDS_FIELD_NUMBER: _ClassVar[int]
     id: int
     job_id: str
     iteration: int
@@ -43,7 +44,8 @@ class Iteration(_message.Message):
     provider: str
     cost_usd: float
     created_at: _timestamp_pb2.Timestamp
-    def __init__(self, id: _Optional[int] = ..., job_id: _Optional[str] = ..., iteration: _Optional[int] = ..., status: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., hold_reason: _Optional[str] = ..., result_json: _Optional[str] = ..., input_tokens: _Optional[int] = ..., output_tokens: _Optional[int] = ..., cache_creation_tokens: _Optional[int] = ..., cache_read_tokens: _Optional[int] = ..., model: _Optional[str] = ..., provider: _Optional[str] = ..., cost_usd: _Optional[float] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    hidden_fields: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, id: _Optional[int] = ..., job_id: _Optional[str] = ..., iteration: _Optional[int] = ..., status: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., hold_reason: _Optional[str] = ..., result_json: _Optional[str] = ..., input_tokens: _Optional[int] = ..., output_tokens: _Optional[int] = ..., cache_creation_tokens: _Optional[int] = ..., cache_read_tokens: _Optional[int] = ..., model: _Optional[str] = ..., provider: _Optional[str] = ..., cost_usd: _Optional[float] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., hidden_fields: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ListIterationsRequest(_message.Message):
     __slots__ = ("job_id", "min_index")

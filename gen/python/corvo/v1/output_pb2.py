@@ -26,7 +26,7 @@ from google.api import annotations_pb2 as google_dot_api_dot_annotations__pb2
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x15\x63orvo/v1/output.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x15\x63orvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8c\x03\n\x0bOutputEntry\x12\x10\n\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x30\n\x04kind\x18\x02 \x01(\x0e\x32\x14.corvo.v1.OutputKindB\x06\x8a\xb5\x18\x02\x18\x01R\x04kind\x12*\n\x02\x61t\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.TimestampR\x02\x61t\x12\x18\n\x07\x61ttempt\x18\x04 \x01(\x05R\x07\x61ttempt\x12\x1b\n\x04step\x18\x05 \x01(\tB\x07\x8a\xb5\x18\x03`\xff\x01R\x04step\x12\x1b\n\x04text\x18\x06 \x01(\tB\x07\x8a\xb5\x18\x03\xb8\x01\x01R\x04text\x12*\n\tdata_json\x18\x07 \x01(\tB\r\x8a\xb5\x18\t\x08\x01\x38\x01\xc0\x01\x80\x80\x04R\x08\x64\x61taJson\x12\x38\n\x05level\x18\x08 \x01(\tB\"\x8a\xb5\x18\x1e\x8a\x01\x05\x64\x65\x62ug\x8a\x01\x04info\x8a\x01\x04warn\x8a\x01\x05\x65rrorR\x05level\x12\x14\n\x05reset\x18\t \x01(\x08R\x05reset\x12\x14\n\x05state\x18\n \x01(\tR\x05state\x12\x1f\n\x07hold_id\x18\x0b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId:\x06\x9a\xb5\x18\x02\x08\x01\"\x96\x01\n\x0bOutputChunk\x12\x1d\n\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x14\n\x05\x66\x65nce\x18\x02 \x01(\x04R\x05\x66\x65nce\x12\x16\n\x06offset\x18\x03 \x01(\rR\x06offset\x12:\n\x07\x65ntries\x18\x04 \x03(\x0b\x32\x15.corvo.v1.OutputEntryB\t\x8a\xb5\x18\x05X\x01h\x90NR\x07\x65ntries\"w\n\x13\x41ppendOutputRequest\x12:\n\x06\x63hunks\x18\x01 \x03(\x0b\x32\x15.corvo.v1.OutputChunkB\x0b\x8a\xb5\x18\x07P\x01X\x01h\xe8\x07R\x06\x63hunks\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"?\n\x11OutputChunkResult\x12*\n\x05\x65rror\x18\x01 \x01(\x0b\x32\x14.corvo.v1.FrameErrorR\x05\x65rror\"U\n\x14\x41ppendOutputResponse\x12=\n\x07results\x18\x01 \x03(\x0b\x32\x1b.corvo.v1.OutputChunkResultB\x06\x8a\xb5\x18\x02\x18\x01R\x07results\"`\n\x11ReadOutputRequest\x12\x1d\n\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x14\n\x05\x61\x66ter\x18\x02 \x01(\x04R\x05\x61\x66ter\x12\x16\n\x06\x66ollow\x18\x03 \x01(\x08R\x06\x66ollow\"E\n\x12ReadOutputResponse\x12/\n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x15.corvo.v1.OutputEntryR\x07\x65ntries\"\xe9\x01\n\x15\x43reateJobTokenRequest\x12\x1d\n\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x37\n\x06ttl_ms\x18\x02 \x01(\x03\x42 \x8a\xb5\x18\x1c\x32\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94\x41\xaa\x02\x03ttlR\x05ttlMs\x12\x12\n\x04logs\x18\x03 \x01(\x08R\x04logs\x12\x1c\n\tquestions\x18\x05 \x01(\x08R\tquestions\x12(\n\x07signals\x18\x04 \x03(\tB\x0e\x8a\xb5\x18\nh\x10\xa2\x01\x05X\x01`\xff\x01R\x07signals\x12\x1c\n\tmin_index\x18\xbf\x01 \x01(\x04R\x08minIndex\"\x9f\x01\n\x16\x43reateJobTokenResponse\x12\x1c\n\x05token\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05token\x12\x41\n\nexpires_at\x18\x02 \x01(\x0b\x32\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\texpiresAt\x12$\n\tlog_index\x18\xc0\x01 \x01(\x04\x42\x06\x8a\xb5\x18\x02 \x01R\x08logIndex*\xc8\x01\n\nOutputKind\x12\x1b\n\x17OUTPUT_KIND_UNSPECIFIED\x10\x00\x12\x13\n\x0fOUTPUT_KIND_LOG\x10\x01\x12\x14\n\x10OUTPUT_KIND_TEXT\x10\x02\x12\x14\n\x10OUTPUT_KIND_DATA\x10\x03\x12\x18\n\x14OUTPUT_KIND_PROGRESS\x10\x04\x12\x18\n\x14OUTPUT_KIND_QUESTION\x10\x05\x12\x13\n\x0fOUTPUT_KIND_END\x10\x06\x12\x13\n\x0fOUTPUT_KIND_GAP\x10\x07\x32\xb5\x03\n\rOutputService\x12\x97\x01\n\x0c\x41ppendOutput\x12\x1d.corvo.v1.AppendOutputRequest\x1a\x1e.corvo.v1.AppendOutputResponse\"H\x92\xb5\x18\x0e\x32\x0cOUTPUT_ERROR\xa2\xb5\x18\x13\n\x06output\x12\x05write\x18\x05 \x03\xaa\xb5\x18\x02\x08q\x82\xd3\xe4\x93\x02\x13\"\x0e/api/v1/output:\x01*\x12_\n\nReadOutput\x12\x1b.corvo.v1.ReadOutputRequest\x1a\x1c.corvo.v1.ReadOutputResponse\"\x14\xa2\xb5\x18\x10\n\x04jobs\x12\x04read\x18\x04 \x03\x30\x01\x12\xa8\x01\n\x0e\x43reateJobToken\x12\x1f.corvo.v1.CreateJobTokenRequest\x1a .corvo.v1.CreateJobTokenResponse\"S\x90\x02\x01\x92\xb5\x18\x11\x32\x0bTOKEN_ERROR@\x01`\x01\xa2\xb5\x18\x10\n\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02!\"\x1c/api/v1/jobs/{job_id}/tokens:\x01*B)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x15\x63orvo/v1/output.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x15\x63orvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x92\x03\n\x0bOutputEntry\x12\x10\n\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x30\n\x04kind\x18\x02 \x01(\x0e\x32\x14.corvo.v1.OutputKindB\x06\x8a\xb5\x18\x02\x18\x01R\x04kind\x12*\n\x02\x61t\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.TimestampR\x02\x61t\x12\x18\n\x07\x61ttempt\x18\x04 \x01(\x05R\x07\x61ttempt\x12\x1b\n\x04step\x18\x05 \x01(\tB\x07\x8a\xb5\x18\x03`\xff\x01R\x04step\x12\x1e\n\x04text\x18\x06 \x01(\tB\n\x8a\xb5\x18\x06\xb8\x01\x01\xf0\x15\x01R\x04text\x12-\n\tdata_json\x18\x07 \x01(\tB\x10\x8a\xb5\x18\x0c\x08\x01\x38\x01\xc0\x01\x80\x80\x04\xf0\x15\x01R\x08\x64\x61taJson\x12\x38\n\x05level\x18\x08 \x01(\tB\"\x8a\xb5\x18\x1e\x8a\x01\x05\x64\x65\x62ug\x8a\x01\x04info\x8a\x01\x04warn\x8a\x01\x05\x65rrorR\x05level\x12\x14\n\x05reset\x18\t \x01(\x08R\x05reset\x12\x14\n\x05state\x18\n \x01(\tR\x05state\x12\x1f\n\x07hold_id\x18\x0b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId:\x06\x9a\xb5\x18\x02\x08\x01\"\x96\x01\n\x0bOutputChunk\x12\x1d\n\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x14\n\x05\x66\x65nce\x18\x02 \x01(\x04R\x05\x66\x65nce\x12\x16\n\x06offset\x18\x03 \x01(\rR\x06offset\x12:\n\x07\x65ntries\x18\x04 \x03(\x0b\x32\x15.corvo.v1.OutputEntryB\t\x8a\xb5\x18\x05X\x01h\x90NR\x07\x65ntries\"w\n\x13\x41ppendOutputRequest\x12:\n\x06\x63hunks\x18\x01 \x03(\x0b\x32\x15.corvo.v1.OutputChunkB\x0b\x8a\xb5\x18\x07P\x01X\x01h\xe8\x07R\x06\x63hunks\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"?\n\x11OutputChunkResult\x12*\n\x05\x65rror\x18\x01 \x01(\x0b\x32\x14.corvo.v1.FrameErrorR\x05\x65rror\"U\n\x14\x41ppendOutputResponse\x12=\n\x07results\x18\x01 \x03(\x0b\x32\x1b.corvo.v1.OutputChunkResultB\x06\x8a\xb5\x18\x02\x18\x01R\x07results\"`\n\x11ReadOutputRequest\x12\x1d\n\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x14\n\x05\x61\x66ter\x18\x02 \x01(\x04R\x05\x61\x66ter\x12\x16\n\x06\x66ollow\x18\x03 \x01(\x08R\x06\x66ollow\"E\n\x12ReadOutputResponse\x12/\n\x07\x65ntries\x18\x01 \x03(\x0b\x32\x15.corvo.v1.OutputEntryR\x07\x65ntries\"\xe9\x01\n\x15\x43reateJobTokenRequest\x12\x1d\n\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x37\n\x06ttl_ms\x18\x02 \x01(\x03\x42 \x8a\xb5\x18\x1c\x32\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94\x41\xaa\x02\x03ttlR\x05ttlMs\x12\x12\n\x04logs\x18\x03 \x01(\x08R\x04logs\x12\x1c\n\tquestions\x18\x05 \x01(\x08R\tquestions\x12(\n\x07signals\x18\x04 \x03(\tB\x0e\x8a\xb5\x18\nh\x10\xa2\x01\x05X\x01`\xff\x01R\x07signals\x12\x1c\n\tmin_index\x18\xbf\x01 \x01(\x04R\x08minIndex\"\x9f\x01\n\x16\x43reateJobTokenResponse\x12\x1c\n\x05token\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05token\x12\x41\n\nexpires_at\x18\x02 \x01(\x0b\x32\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\texpiresAt\x12$\n\tlog_index\x18\xc0\x01 \x01(\x04\x42\x06\x8a\xb5\x18\x02 \x01R\x08logIndex*\xc8\x01\n\nOutputKind\x12\x1b\n\x17OUTPUT_KIND_UNSPECIFIED\x10\x00\x12\x13\n\x0fOUTPUT_KIND_LOG\x10\x01\x12\x14\n\x10OUTPUT_KIND_TEXT\x10\x02\x12\x14\n\x10OUTPUT_KIND_DATA\x10\x03\x12\x18\n\x14OUTPUT_KIND_PROGRESS\x10\x04\x12\x18\n\x14OUTPUT_KIND_QUESTION\x10\x05\x12\x13\n\x0fOUTPUT_KIND_END\x10\x06\x12\x13\n\x0fOUTPUT_KIND_GAP\x10\x07\x32\xbb\x03\n\rOutputService\x12\x97\x01\n\x0c\x41ppendOutput\x12\x1d.corvo.v1.AppendOutputRequest\x1a\x1e.corvo.v1.AppendOutputResponse\"H\x92\xb5\x18\x0e\x32\x0cOUTPUT_ERROR\xa2\xb5\x18\x13\n\x06output\x12\x05write\x18\x05 \x03\xaa\xb5\x18\x02\x08q\x82\xd3\xe4\x93\x02\x13\"\x0e/api/v1/output:\x01*\x12\x62\n\nReadOutput\x12\x1b.corvo.v1.ReadOutputRequest\x1a\x1c.corvo.v1.ReadOutputResponse\"\x17\xa2\xb5\x18\x13\n\x04jobs\x12\x04read\x18\x04 \x03\xf0\x15\x01\x30\x01\x12\xab\x01\n\x0e\x43reateJobToken\x12\x1f.corvo.v1.CreateJobTokenRequest\x1a .corvo.v1.CreateJobTokenResponse\"V\x90\x02\x01\x92\xb5\x18\x11\x32\x0bTOKEN_ERROR@\x01`\x01\xa2\xb5\x18\x13\n\x04jobs\x12\x04read\x18\x04 \x03\xf0\x15\x01\x82\xd3\xe4\x93\x02!\"\x1c/api/v1/jobs/{job_id}/tokens:\x01*B)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -39,9 +39,9 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_OUTPUTENTRY'].fields_by_name['step']._options = None
   _globals['_OUTPUTENTRY'].fields_by_name['step']._serialized_options = b'\212\265\030\003`\377\001'
   _globals['_OUTPUTENTRY'].fields_by_name['text']._options = None
-  _globals['_OUTPUTENTRY'].fields_by_name['text']._serialized_options = b'\212\265\030\003\270\001\001'
+  _globals['_OUTPUTENTRY'].fields_by_name['text']._serialized_options = b'\212\265\030\006\270\001\001\360\025\001'
   _globals['_OUTPUTENTRY'].fields_by_name['data_json']._options = None
-  _globals['_OUTPUTENTRY'].fields_by_name['data_json']._serialized_options = b'\212\265\030\t\010\0018\001\300\001\200\200\004'
+  _globals['_OUTPUTENTRY'].fields_by_name['data_json']._serialized_options = b'\212\265\030\014\010\0018\001\300\001\200\200\004\360\025\001'
   _globals['_OUTPUTENTRY'].fields_by_name['level']._options = None
   _globals['_OUTPUTENTRY'].fields_by_name['level']._serialized_options = b'\212\265\030\036\212\001\005debug\212\001\004info\212\001\004warn\212\001\005error'
   _globals['_OUTPUTENTRY'].fields_by_name['hold_id']._options = None
@@ -73,29 +73,29 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_OUTPUTSERVICE'].methods_by_name['AppendOutput']._options = None
   _globals['_OUTPUTSERVICE'].methods_by_name['AppendOutput']._serialized_options = b'\222\265\030\0162\014OUTPUT_ERROR\242\265\030\023\n\006output\022\005write\030\005 \003\252\265\030\002\010q\202\323\344\223\002\023\"\016/api/v1/output:\001*'
   _globals['_OUTPUTSERVICE'].methods_by_name['ReadOutput']._options = None
-  _globals['_OUTPUTSERVICE'].methods_by_name['ReadOutput']._serialized_options = b'\242\265\030\020\n\004jobs\022\004read\030\004 \003'
+  _globals['_OUTPUTSERVICE'].methods_by_name['ReadOutput']._serialized_options = b'\242\265\030\023\n\004jobs\022\004read\030\004 \003\360\025\001'
   _globals['_OUTPUTSERVICE'].methods_by_name['CreateJobToken']._options = None
-  _globals['_OUTPUTSERVICE'].methods_by_name['CreateJobToken']._serialized_options = b'\220\002\001\222\265\030\0212\013TOKEN_ERROR@\001`\001\242\265\030\020\n\004jobs\022\004read\030\004 \003\202\323\344\223\002!\"\034/api/v1/jobs/{job_id}/tokens:\001*'
-  _globals['_OUTPUTKIND']._serialized_start=1546
-  _globals['_OUTPUTKIND']._serialized_end=1746
+  _globals['_OUTPUTSERVICE'].methods_by_name['CreateJobToken']._serialized_options = b'\220\002\001\222\265\030\0212\013TOKEN_ERROR@\001`\001\242\265\030\023\n\004jobs\022\004read\030\004 \003\360\025\001\202\323\344\223\002!\"\034/api/v1/jobs/{job_id}/tokens:\001*'
+  _globals['_OUTPUTKIND']._serialized_start=1552
+  _globals['_OUTPUTKIND']._serialized_end=1752
   _globals['_OUTPUTENTRY']._serialized_start=154
-  _globals['_OUTPUTENTRY']._serialized_end=550
-  _globals['_OUTPUTCHUNK']._serialized_start=553
-  _globals['_OUTPUTCHUNK']._serialized_end=703
-  _globals['_APPENDOUTPUTREQUEST']._serialized_start=705
-  _globals['_APPENDOUTPUTREQUEST']._serialized_end=824
-  _globals['_OUTPUTCHUNKRESULT']._serialized_start=826
-  _globals['_OUTPUTCHUNKRESULT']._serialized_end=889
-  _globals['_APPENDOUTPUTRESPONSE']._serialized_start=891
-  _globals['_APPENDOUTPUTRESPONSE']._serialized_end=976
-  _globals['_READOUTPUTREQUEST']._serialized_start=978
-  _globals['_READOUTPUTREQUEST']._serialized_end=1074
-  _globals['_READOUTPUTRESPONSE']._serialized_start=1076
-  _globals['_READOUTPUTRESPONSE']._serialized_end=1145
-  _globals['_CREATEJOBTOKENREQUEST']._serialized_start=1148
-  _globals['_CREATEJOBTOKENREQUEST']._serialized_end=1381
-  _globals['_CREATEJOBTOKENRESPONSE']._serialized_start=1384
-  _globals['_CREATEJOBTOKENRESPONSE']._serialized_end=1543
-  _globals['_OUTPUTSERVICE']._serialized_start=1749
-  _globals['_OUTPUTSERVICE']._serialized_end=2186
+  _globals['_OUTPUTENTRY']._serialized_end=556
+  _globals['_OUTPUTCHUNK']._serialized_start=559
+  _globals['_OUTPUTCHUNK']._serialized_end=709
+  _globals['_APPENDOUTPUTREQUEST']._serialized_start=711
+  _globals['_APPENDOUTPUTREQUEST']._serialized_end=830
+  _globals['_OUTPUTCHUNKRESULT']._serialized_start=832
+  _globals['_OUTPUTCHUNKRESULT']._serialized_end=895
+  _globals['_APPENDOUTPUTRESPONSE']._serialized_start=897
+  _globals['_APPENDOUTPUTRESPONSE']._serialized_end=982
+  _globals['_READOUTPUTREQUEST']._serialized_start=984
+  _globals['_READOUTPUTREQUEST']._serialized_end=1080
+  _globals['_READOUTPUTRESPONSE']._serialized_start=1082
+  _globals['_READOUTPUTRESPONSE']._serialized_end=1151
+  _globals['_CREATEJOBTOKENREQUEST']._serialized_start=1154
+  _globals['_CREATEJOBTOKENREQUEST']._serialized_end=1387
+  _globals['_CREATEJOBTOKENRESPONSE']._serialized_start=1390
+  _globals['_CREATEJOBTOKENRESPONSE']._serialized_end=1549
+  _globals['_OUTPUTSERVICE']._serialized_start=1755
+  _globals['_OUTPUTSERVICE']._serialized_end=2198
 # @@protoc_insertion_point(module_scope)

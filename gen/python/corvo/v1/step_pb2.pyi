@@ -96,7 +96,7 @@ class StepUndo(_message.Message):
     def __init__(self, step: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[UndoState, str]] = ..., job_id: _Optional[str] = ..., undecided: _Optional[bool] = ..., kept: _Optional[bool] = ...) -> None: ...
 
 class StepRecord(_message.Message):
-    __slots__ = ("name", "kind", "state", "result_json", "error", "reason", "branch", "created_version", "finished_version", "started_at", "finished_at", "key", "signals", "children", "question", "deadline", "signal", "child", "actor", "note", "child_job_id", "detached", "usage", "reserved_usd", "cost_estimated", "hold_id", "fingerprint", "fingerprint_fields", "failures", "max_attempts", "runs", "concurrency", "irreversible", "undos", "attached", "undo_steps", "keep_steps", "skippable", "skip_reason")
+    __slots__ = ("name", "kind", "state", "result_json", "error", "reason", "branch", "created_version", "finished_version", "started_at", "finished_at", "key", "signals", "children", "question", "deadline", "signal", "child", "actor", "note", "child_job_id", "detached", "usage", "reserved_usd", "cost_estimated", "hold_id", "fingerprint", "fingerprint_fields", "failures", "max_attempts", "runs", "concurrency", "irreversible", "undos", "attached", "undo_steps", "keep_steps", "skippable", "skip_reason", "hidden_fields")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -136,6 +136,7 @@ class StepRecord(_message.Message):
     KEEP_STEPS_FIELD_NUMBER: _ClassVar[int]
     SKIPPABLE_FIELD_NUMBER: _ClassVar[int]
     SKIP_REASON_FIELD_NUMBER: _ClassVar[int]
+    HIDDEN_FIELDS_FIELD_NUMBER: _ClassVar[int]
     name: str
     kind: StepKind
     state: StepState
@@ -175,7 +176,8 @@ class StepRecord(_message.Message):
     keep_steps: _containers.RepeatedScalarFieldContainer[str]
     skippable: bool
     skip_reason: str
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., reason: _Optional[_Union[_worker_pb2.FailureReason, str]] = ..., branch: _Optional[str] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., key: _Optional[str] = ..., signals: _Optional[_Iterable[str]] = ..., children: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., signal: _Optional[str] = ..., child: _Optional[str] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., fingerprint: _Optional[str] = ..., fingerprint_fields: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., runs: _Optional[int] = ..., concurrency: _Optional[int] = ..., irreversible: _Optional[bool] = ..., undos: _Optional[_Iterable[_Union[StepUndo, _Mapping]]] = ..., attached: _Optional[bool] = ..., undo_steps: _Optional[_Iterable[str]] = ..., keep_steps: _Optional[_Iterable[str]] = ..., skippable: _Optional[bool] = ..., skip_reason: _Optional[str] = ...) -> None: ...
+    hidden_fields: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., reason: _Optional[_Union[_worker_pb2.FailureReason, str]] = ..., branch: _Optional[str] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., key: _Optional[str] = ..., signals: _Optional[_Iterable[str]] = ..., children: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., signal: _Optional[str] = ..., child: _Optional[str] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., fingerprint: _Optional[str] = ..., fingerprint_fields: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., runs: _Optional[int] = ..., concurrency: _Optional[int] = ..., irreversible: _Optional[bool] = ..., undos: _Optional[_Iterable[_Union[StepUndo, _Mapping]]] = ..., attached: _Optional[bool] = ..., undo_steps: _Optional[_Iterable[str]] = ..., keep_steps: _Optional[_Iterable[str]] = ..., skippable: _Optional[bool] = ..., skip_reason: _Optional[str] = ..., hidden_fields: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class StepStart(_message.Message):
     __slots__ = ("name", "branch", "kind", "fingerprint", "fingerprint_fields", "max_attempts", "reserve_usd", "undo", "irreversible", "wait", "child", "detached", "attached", "concurrency")
@@ -328,18 +330,20 @@ class ListStepsRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class UnreadSignal(_message.Message):
-    __slots__ = ("name", "value_json", "sent_at", "late", "value_omitted")
+    __slots__ = ("name", "value_json", "sent_at", "late", "value_omitted", "hidden_fields")
     NAME_FIELD_NUMBER: _ClassVar[int]
     VALUE_JSON_FIELD_NUMBER: _ClassVar[int]
     SENT_AT_FIELD_NUMBER: _ClassVar[int]
     LATE_FIELD_NUMBER: _ClassVar[int]
     VALUE_OMITTED_FIELD_NUMBER: _ClassVar[int]
+    HIDDEN_FIELDS_FIELD_NUMBER: _ClassVar[int]
     name: str
     value_json: str
     sent_at: _timestamp_pb2.Timestamp
     late: bool
     value_omitted: bool
-    def __init__(self, name: _Optional[str] = ..., value_json: _Optional[str] = ..., sent_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., late: _Optional[bool] = ..., value_omitted: _Optional[bool] = ...) -> None: ...
+    hidden_fields: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, name: _Optional[str] = ..., value_json: _Optional[str] = ..., sent_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., late: _Optional[bool] = ..., value_omitted: _Optional[bool] = ..., hidden_fields: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ListStepsResponse(_message.Message):
     __slots__ = ("steps", "cursor", "has_more", "restarted", "unread_signals", "log_index")

@@ -510,6 +510,7 @@ export interface Role {
   updated_at?: string;
   locked?: boolean;
   version?: string;
+  hide_data?: boolean;
 }
 
 export interface SetRoleResponse {
@@ -729,6 +730,7 @@ export interface Job {
   stable_key?: string;
   options?: EnqueueRequest;
   changed_index?: number;
+  hidden_fields?: string[];
 }
 
 export interface BulkGetJobsResponse {
@@ -842,6 +844,7 @@ export interface Batch {
   callback_job_id?: string;
   created_at?: string;
   completed_at?: string;
+  hidden_fields?: string[];
 }
 
 export interface ListBatchesResponse {
@@ -1173,6 +1176,7 @@ export interface Schedule {
   pause_id?: string;
   paused_by?: string;
   paused_at?: string;
+  hidden_fields?: string[];
 }
 
 export interface DeleteScheduleResponse {
@@ -1477,6 +1481,7 @@ export interface Iteration {
   provider?: string;
   cost_usd?: number;
   created_at?: string;
+  hidden_fields?: string[];
 }
 
 export interface Capability {
@@ -1700,6 +1705,7 @@ export interface JobSummary {
   undo_count?: number;
   undone_count?: number;
   options?: EnqueueRequest;
+  hidden_fields?: string[];
 }
 
 export interface JobCount {
@@ -1962,6 +1968,7 @@ export interface StepRecord {
   keep_steps?: string[];
   skippable?: boolean;
   skip_reason?: string;
+  hidden_fields?: string[];
 }
 
 export interface UnreadSignal {
@@ -1970,6 +1977,7 @@ export interface UnreadSignal {
   sent_at?: string;
   late?: boolean;
   value_omitted?: boolean;
+  hidden_fields?: string[];
 }
 
 export interface PreviewedStep {

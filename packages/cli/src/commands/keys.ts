@@ -7,7 +7,7 @@ import type { Session } from "../core/session.js";
 import { parseChoice, rejectTogether } from "../input/values.js";
 import { type Invocation, rpcCommand } from "./rpc-command.js";
 
-const builtInRoles = ["readonly", "worker", "app", "operator", "admin"];
+const builtInRoles = ["readonly", "worker", "app", "on-call", "operator", "admin"];
 
 const rolesOf = ({ role, roles = [] }: ApiKey): string => [role, ...roles].join(", ");
 
@@ -54,7 +54,8 @@ const createKey = rpcCommand("setApiKey", {
     namespace: "in-namespace <name>",
     role: {
       flag: "role <role>",
-      description: "the key's role: readonly, worker, app, operator, admin or a custom role (default: readonly)",
+      description:
+        "the key's role: readonly, worker, app, on-call, operator, admin or a custom role (default: readonly)",
     },
   },
   extraFlags: [

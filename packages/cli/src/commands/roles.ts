@@ -10,15 +10,17 @@ const listRoles = rpcCommand("listRoles", {
   command: "list",
   summary: "list the custom roles",
   examples: ["corvo role list"],
-  notes: ["The built-in roles are readonly, worker, app, operator and admin."],
+  notes: ["The built-in roles are readonly, worker, app, on-call, operator and admin."],
   table: (session) => ({
-    empty: "No custom roles; the built-in ones are readonly, worker, app, operator and admin",
+    empty: "No custom roles; the built-in ones are readonly, worker, app, on-call, operator and admin",
     columns: [
       { title: "ROLE", value: (role) => role.name },
       { title: "CHANGED", value: (role) => session.time(role.updated_at ?? role.created_at) },
       {
         title: "ALLOWS",
-        value: (role) => role.permissions.map((one) => `${one.resource}:${one.actions?.join("+")}`).join(" "),
+        value: ({ permissions, hide_data }) =>
+          permissions.map((one) => `${one.resource}:${one.actions?.join("+")}`).join(" ") +
+          (hide_data ? " (hides data)" : ""),
       },
     ],
   }),
@@ -30,6 +32,7 @@ const setRole = rpcCommand("setRole", {
   examples: [
     "corvo role set pauser --allow queues:pause+resume",
     "corvo role set triage --allow jobs:read+retry+cancel --allow queues:read",
+    "corvo role set support --allow '*:read' --hide-data true",
     "corvo role set looker --allow '*:read' -o json",
   ],
   notes: [

@@ -14,6 +14,7 @@ import { shortDuration } from "../text/format.js";
 
 const exampleId = "job_18a3f7c2e41b9a000000000c41";
 const lateValueCharsMax = 500;
+const hidden = "(hidden)";
 
 export const steps: CommandSpec = {
   name: "steps",
@@ -53,8 +54,8 @@ export const steps: CommandSpec = {
       if (state === "open" && id) session.note(describeHold(jobId, { id, kind: "question", reason }));
     const unread = response.body.unread_signals;
     if (unread.length > 0) session.note(oneLine(`Unread signals: ${unread.map(({ name }) => name).join(", ")}`));
-    for (const { name, value } of unread.filter(({ late }) => late)) {
-      const shown = (JSON.stringify(value) ?? "").slice(0, lateValueCharsMax);
+    for (const { name, value, hidden_fields } of unread.filter(({ late }) => late)) {
+      const shown = hidden_fields ? hidden : (JSON.stringify(value) ?? "").slice(0, lateValueCharsMax);
       session.note(oneLine(`Signal ${name} came after its wait had timed out: ${shown}`));
     }
   },
@@ -122,7 +123,7 @@ function describeWait(step: StepRecord): string | undefined {
 }
 
 function describeOutcome(step: StepRecord): string | undefined {
-  const result = JSON.stringify(step.result);
+  const result = step.hidden_fields?.includes("result") ? hidden : JSON.stringify(step.result);
   if (step.actor || step.note) {
     const answer = step.state === "completed" ? "approved" : "rejected";
     return `${answer}${step.actor ? ` by ${step.actor}` : ""}${step.note ? `: ${step.note}` : ""}`;

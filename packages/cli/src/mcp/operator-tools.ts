@@ -168,9 +168,14 @@ async function problems(client: Client): Promise<Condition[] | string> {
     const all = [...(body.server_conditions ?? []), ...(body.conditions ?? [])];
     return all.filter(({ severity }) => severity !== "notice");
   } catch (error) {
-    if (error instanceof Failure && error.exitCode === exitCodes.notAllowed) return `unknown: ${error.message}`;
-    throw error;
+    return whyUnknown(error);
   }
+}
+
+/** Returns what to show in place of a part that the caller may not read. It throws any other error. */
+function whyUnknown(error: unknown): string {
+  if (error instanceof Failure && error.exitCode === exitCodes.notAllowed) return `unknown: ${error.message}`;
+  throw error;
 }
 
 const latestItemsMax = 20;
@@ -178,13 +183,13 @@ const latestItemsMax = 20;
 async function describeJob(client: Client, idOrKey: string): Promise<string> {
   const job = await client.call("getJob", { job_id: idOrKey });
   const { id } = job.body;
-  const [steps, output] = await Promise.all([readSteps(client, id), readOutput(client, id)]);
   const latest = (items: object[]) => items.slice(-latestItemsMax).map((item) => shorten(JSON.stringify(item), 256));
+  const [steps, output] = await Promise.all([readSteps(client, id), readOutput(client, id).then(latest, whyUnknown)]);
   return encodeObject({
     job: shorten(job.text, 8192),
     latest_steps: latest(steps.body.steps),
     unread_signals: latest(steps.body.unread_signals),
-    latest_output: latest(output),
+    latest_output: output,
   });
 }
 

@@ -1,6 +1,6 @@
 // The work of `corvo export-config`: it writes a namespace's settings as a file that `corvo apply` accepts.
 
-import { exitCodes, ServerError } from "../core/failure.js";
+import { exitCodes, Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { encodeObject, indentJson } from "../text/json.js";
 import { yamlOf } from "../text/yaml.js";
@@ -18,7 +18,7 @@ export async function exportSettings(session: Session, showsUrls: boolean): Prom
       sections[kind.section] = own.map(({ entry }) => ({ ...entry, [kind.operatorsField ?? ""]: undefined }));
     } catch (error) {
       // A file without a section changes nothing of that kind, whereas an empty section would prune all of it.
-      if (!(error instanceof ServerError) || error.exitCode !== exitCodes.notAllowed) throw error;
+      if (!(error instanceof Failure) || error.exitCode !== exitCodes.notAllowed) throw error;
       session.note(`warning: the section ${kind.section} is left out: ${error.message}`);
     }
   }

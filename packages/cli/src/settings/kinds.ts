@@ -1,5 +1,6 @@
 // The kinds of settings that a file can have, in the order in which they are applied.
 
+import { exitCodes, Failure } from "../core/failure.js";
 import { elements, objectFields } from "../text/json.js";
 import { call, type Entry, fieldsOf, isOwnName, type Kind, type Stored } from "./kind.js";
 import { queues } from "./queues.js";
@@ -45,6 +46,9 @@ const schedules: Kind = {
       const texts = elements(objectFields(text)!.get("schedules")!)!;
       for (const [i, schedule] of body.schedules.entries()) {
         if (!isOwnName(schedule.name)) continue;
+        // A file without the payloads would remove them when somebody applies it.
+        if (schedule.hidden_fields)
+          throw new Failure(exitCodes.notAllowed, "reading the jobs of schedules needs the permission data:read");
         const job = parseExactly(objectFields(texts[i])!.get("job")!);
         const foreign = schedule.set ? `workers declare it in the set ${schedule.set}` : undefined;
         found.push({ entry: { ...schedule, job }, foreign });
@@ -82,13 +86,14 @@ const roles: Kind = {
   section: "roles",
   noun: "role",
   fields: fieldsOf("setRole"),
+  defaults: () => ({ hide_data: false }),
   nameOf,
   async list({ client, namespace }) {
     const { body } = await client.call("listRoles");
     const foreign = namespace === "default" ? undefined : "roles belong to the namespace default";
     return body.map((role) => ({ entry: { ...role }, foreign }));
   },
-  change: (wanted) => [call("setRole", wanted)],
+  change: (wanted, stored) => [call("setRole", stored?.entry.hide_data ? { hide_data: false, ...wanted } : wanted)],
   removal: ({ entry: { name } }) => [call("deleteRole", { name })],
 };
 

@@ -28,6 +28,11 @@ export class Session {
     return this.methods.get(path)?.allowed ?? false;
   }
 
+  /** Whether the user may see payloads, results and other data of jobs. */
+  get readsData(): boolean {
+    return this.who.capabilities.every(({ permission, allowed }) => allowed || permission !== "data:read");
+  }
+
   /** Whether the user may poll for the state of queues, workers and the cluster. */
   get mayPoll(): boolean {
     return this.mayCall("/corvo.v1.LiveService/Poll");

@@ -1,9 +1,11 @@
 // Displays a JSON document as a tree or as text, depending on its size.
 import { useMemo, useState } from "react";
+import { hiddenNote } from "../words/hidden.js";
 import { jsonLines } from "../words/json-lines.js";
 import { bytes } from "../words/numbers.js";
 import { Button } from "./button.js";
 import { copyText } from "./copy.js";
+import { Icon } from "./icon.js";
 import { LongText } from "./long-text.js";
 import { saveFile } from "./save-file.js";
 
@@ -19,14 +21,22 @@ export interface JsonViewProps {
   text: string;
   /** The name of the downloaded file, without its extension. */
   name: string;
+  /** Whether the server has left the document out, because the user may not see it. */
+  isHidden?: boolean;
   /** An action that is offered when the user clicks a value. */
   onValue?: { label: string; act(path: string, value: string): void };
 }
 
 /** A JSON document. It is never parsed to numbers, so all digits are shown. */
-export function JsonView({ text, name, onValue }: JsonViewProps) {
+export function JsonView({ text, name, isHidden, onValue }: JsonViewProps) {
   const [wantsText, setWantsText] = useState(false);
   const isLarge = text.length > treeBytesMax;
+  if (isHidden)
+    return (
+      <p className="panel pad muted">
+        <Icon name="lock" /> Hidden. {hiddenNote}
+      </p>
+    );
   if (text.length > textBytesMax)
     return (
       <div className="panel pad">

@@ -32,7 +32,10 @@ export function LoadingLive({ needs }: { needs: readonly DescMethod[] }) {
   if (!session.mayPoll) missing.unshift("live:read");
   if (missing.length === 0) return <Loading />;
   return (
-    <Empty title="This page needs the role readonly, operator or admin" command="corvo key create NAME --role readonly">
+    <Empty
+      title="This page needs the role readonly, on-call, operator or admin"
+      command="corvo key create NAME --role readonly"
+    >
       You lack the {missing.length === 1 ? "permission" : "permissions"} {missing.join(" and ")}. Sign out and use a key
       with one of these roles. An admin can create it with this command:
     </Empty>

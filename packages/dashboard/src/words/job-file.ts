@@ -11,7 +11,7 @@ const time = (at: JobSummary["createdAt"]): string | undefined => {
 };
 
 /** The columns of an exported file, with the names that REST gives them. The payload is not parsed. */
-const columns: readonly (readonly [name: string, value: (job: JobSummary) => string | number | undefined])[] = [
+const usual: readonly (readonly [name: string, value: (job: JobSummary) => string | number | undefined])[] = [
   ["id", ({ id }) => id],
   ["queue", ({ queue }) => queue],
   ["state", ({ state }) => stateName(state)],
@@ -26,14 +26,22 @@ const columns: readonly (readonly [name: string, value: (job: JobSummary) => str
   ["payload", ({ payloadJson }) => payloadJson || undefined],
 ];
 
+/** A file says which jobs' payloads the server has hidden, so that nobody takes them for empty ones. */
+const columnsOf = (jobs: readonly JobSummary[]): typeof usual =>
+  jobs.some(({ hiddenFields }) => hiddenFields.length > 0)
+    ? [...usual, ["hidden_fields", ({ hiddenFields }) => hiddenFields.join(" ") || undefined]]
+    : usual;
+
 /** A table with a head, as RFC 4180 has it. */
 export function jobsAsCsv(jobs: readonly JobSummary[]): string {
+  const columns = columnsOf(jobs);
   const rows = jobs.map((job) => columns.map(([, value]) => csvField(value(job))));
   return [columns.map(([name]) => name), ...rows].map((row) => `${row.join(",")}\r\n`).join("");
 }
 
 /** Formats jobs as one JSON object on each line. */
 export function jobsAsLines(jobs: readonly JobSummary[]): string {
+  const columns = columnsOf(jobs);
   return jobs
     .map((job) => {
       const members = columns.flatMap(([name, of]) => {

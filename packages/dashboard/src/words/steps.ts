@@ -1,6 +1,7 @@
 // Interprets a job's step records: how to describe each step, which steps belong together, and which follow which.
 import { StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { ifHidden } from "./hidden.js";
 import { count, exact } from "./numbers.js";
 import type { StateName } from "./states.js";
 import { clock, msOf } from "./time.js";
@@ -89,11 +90,12 @@ export function outcomeText(step: StepRecord, nowMs: number): string {
   if (word === "failed") return firstLine(step.error);
   if (step.child) return `“${step.child}” finished first`;
   if (step.skipReason) return `skipped “${step.signal}”: ${firstLine(step.skipReason)}`;
-  if (step.signal) return `received “${step.signal}”: ${payloadText(step.resultJson)}`;
+  const result = ifHidden(step, "result") ?? payloadText(step.resultJson);
+  if (step.signal) return `received “${step.signal}”: ${result}`;
   if (word !== "completed") return word;
   if (step.undoSteps.length > 0) return `undid ${namesText(step.undoSteps)}`;
   if (step.keepSteps.length > 0) return `kept ${namesText(step.keepSteps)}`;
-  return isSleep ? "slept" : payloadText(step.resultJson);
+  return isSleep ? "slept" : result;
 }
 
 /** A step, with the steps of its branches if it is a group. */

@@ -36,6 +36,7 @@ function fieldsOf(job: QueriedJob): JobFields {
     queue: job.queue,
     state: job.state,
     payloadJson: "",
+    hiddenFields: [],
     priority: job.priority,
     attempt: job.attempt,
     maxRetries: job.maxRetries,

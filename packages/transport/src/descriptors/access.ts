@@ -29,7 +29,7 @@ export const Names = {
 } as const;
 
 /** Built-in roles, in the order of the access table. */
-export const builtInRoles = ["readonly", "worker", "app", "operator", "admin"] as const;
+export const builtInRoles = ["readonly", "worker", "app", "on-call", "operator", "admin"] as const;
 
 const rolesOf: Record<number, readonly string[]> = {
   [Caller.anybody]: builtInRoles,
@@ -55,6 +55,8 @@ export interface Access {
   unlimited: boolean;
   /** Whether the audit log records calls of this method. */
   audited: boolean;
+  /** Whether the caller also needs the permission `data:read`. */
+  needsData: boolean;
   /** The built-in roles that may call the method. */
   roles: readonly string[];
   /** The rule for each part of a stream's messages, if they have parts. Any one of them allows opening the stream. */
@@ -95,6 +97,9 @@ export function accessOf(method: DescMethod, extensions: AccessExtensions): Acce
       ? undefined
       : (method.input.fields.find((f) => f.name === cost) ?? fail(`access.cost: no field "${cost}"`));
   const roles = rolesOf[caller] ?? fail(`access.caller ${caller} is unknown`);
+  const needsData = access.needsData ?? (caller === Caller.worker || caller === Caller.admin);
+  const mayCall = (role: string): boolean =>
+    role === "on-call" ? mayCall("operator") && !needsData : roles.includes(role) || (app && role === "app");
   return {
     method,
     resource,
@@ -105,7 +110,8 @@ export function accessOf(method: DescMethod, extensions: AccessExtensions): Acce
     cost: costField,
     unlimited,
     audited: isAudited(access),
-    roles: builtInRoles.filter((role) => roles.includes(role) || (app && role === "app")),
+    needsData,
+    roles: builtInRoles.filter(mayCall),
   };
 }
 
@@ -154,6 +160,12 @@ export function namesOf(field: DescField, extensions: Pick<AccessExtensions, "fi
   if (/^(.*_)?queues?$/.test(field.name)) return Names.queue;
   if (/^(.*_)?job_ids?$/.test(field.name)) return Names.job;
   return Names.nothing;
+}
+
+/** Reports whether only callers with the permission `data:read` may send and receive a field. */
+export function isUserData(field: DescField, extensions: Pick<AccessExtensions, "field">): boolean {
+  const rules = optionOf<Record<"userData" | "payload" | "resultOrCheckpoint", boolean>>(field, extensions.field);
+  return rules !== undefined && (rules.userData || rules.payload || rules.resultOrCheckpoint);
 }
 
 /** Returns the kinds of names that a message's fields contain, including those of nested messages. */
@@ -218,4 +230,5 @@ interface RawAccess {
   unlimited: boolean;
   daily: boolean;
   app: boolean;
+  needsData?: boolean;
 }

@@ -413,6 +413,7 @@ export function decodeIterationInfo(message: agentPb.Iteration): IterationInfo {
     provider: message.provider,
     costUsd: message.costUsd,
     at: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
+    hiddenFields: message.hiddenFields.map((item) => item),
   };
 }
 
@@ -495,6 +496,7 @@ export function decodeRole(message: authPb.Role): Role {
     createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
     updatedAt: message.updatedAt === undefined ? undefined : timestampDate(message.updatedAt),
     locked: message.locked,
+    hideData: message.hideData,
   };
 }
 
@@ -649,6 +651,7 @@ export function decodeJobInfo(message: jobPb.Job): JobInfo {
     undoing: message.undoing === undefined ? undefined : decodeUndoing(message.undoing),
     retriedAs: message.retriedAs,
     stableKey: message.stableKey,
+    hiddenFields: message.hiddenFields.map((item) => item),
   };
 }
 
@@ -881,6 +884,7 @@ export function decodeBatchInfo(message: batchPb.Batch): BatchInfo {
     callbackJobId: message.callbackJobId,
     createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
     completedAt: message.completedAt === undefined ? undefined : timestampDate(message.completedAt),
+    hiddenFields: message.hiddenFields.map((item) => item),
   };
 }
 
@@ -960,6 +964,7 @@ export function decodeFoundJob(message: searchPb.JobSummary): FoundJob {
     awaited: message.awaited === undefined ? undefined : decodeAwaitedStep(message.awaited),
     undoCount: message.undoCount,
     undoneCount: message.undoneCount,
+    hiddenFields: message.hiddenFields.map((item) => item),
   };
 }
 
@@ -1345,6 +1350,7 @@ export function decodeScheduleInfo(message: schedulePb.Schedule): ScheduleInfo {
     set: message.set,
     lastRunAt: message.lastRunAt === undefined ? undefined : timestampDate(message.lastRunAt),
     recentOutcomes: message.recentOutcomes.map((item) => item),
+    hiddenFields: message.hiddenFields.map((item) => item),
   };
 }
 

@@ -900,6 +900,8 @@ export interface IterationInfo<Result = unknown> {
   costUsd: number;
   /** When the worker acknowledged the iteration. */
   at: Date | undefined;
+  /** The fields that are left out because you lack the permission `data:read`, such as `result`. */
+  hiddenFields: string[];
 }
 
 /**
@@ -987,14 +989,20 @@ export interface Identity {
 
 /** Tells you whether you may call one API method. */
 export interface Capability {
-  /** The full name of the RPC method, for example `/corvo.v1.JobService/CancelJob`. */
+  /**
+   * The full name of the RPC method, for example `/corvo.v1.JobService/CancelJob`. It is empty in the entry for
+   * `data:read`, the permission to read payloads, results and other data of jobs.
+   */
   method: string;
   /**
    * The method's REST endpoint, for example `POST /api/v1/jobs/{job_id}/cancel`. It is empty if the method has
    * no REST endpoint.
    */
   rest: string;
-  /** The permission that a custom role needs in order to call the method, for example `jobs:cancel`. */
+  /**
+   * The permission that a custom role needs in order to call the method, for example `jobs:cancel`. It is
+   * `data:read` if the method needs that too, and you lack it.
+   */
   permission: string;
   /** True if you may call the method. */
   allowed: boolean;
@@ -1011,7 +1019,7 @@ export interface KeyInfo {
   name: string;
   /** The namespace that the key belongs to. */
   namespace: string;
-  /** The key's main role: `readonly`, `worker`, `app`, `operator`, `admin`, or the name of a custom role. */
+  /** The key's main role: `readonly`, `worker`, `app`, `on-call`, `operator`, `admin`, or a custom role. */
   role: string;
   /**
    * Comma-separated patterns for the queues that the key may access. It is empty if the key may access all
@@ -1058,6 +1066,11 @@ export interface Role {
    * Only an admin of the `default` namespace can change or delete such a role.
    */
   locked: boolean;
+  /**
+   * True if the role takes the permission `data:read` from its keys and users, unless another of their roles
+   * grants it.
+   */
+  hideData: boolean;
 }
 
 /** A set of actions that a custom role may perform on one kind of resource. */
@@ -1367,6 +1380,8 @@ export interface JobInfo<Result = unknown> {
    * the same key.
    */
   stableKey: string;
+  /** The fields that are left out because you lack the permission `data:read`, such as `payload`. */
+  hiddenFields: string[];
 }
 
 /** The error from one failed attempt. */
@@ -1823,6 +1838,8 @@ export interface BatchInfo {
   createdAt: Date | undefined;
   /** When the batch's last job finished. */
   completedAt: Date | undefined;
+  /** The fields that are left out because you lack the permission `data:read`, such as `callback_payload`. */
+  hiddenFields: string[];
 }
 
 /** A chain and its progress. */
@@ -1972,6 +1989,8 @@ export interface FoundJob {
    * equals `undoCount`.
    */
   undoneCount: number;
+  /** The fields that are left out because you lack the permission `data:read`, such as `payload`. */
+  hiddenFields: string[];
 }
 
 /**
@@ -2734,6 +2753,8 @@ export interface ScheduleInfo {
    * that you have retried appears once for each time that it finished.
    */
   recentOutcomes: string[];
+  /** The fields that are left out because you lack the permission `data:read`, such as `job.payload`. */
+  hiddenFields: string[];
 }
 
 /** The job that a manual run of a schedule enqueued. */
@@ -3344,7 +3365,7 @@ export interface KeyOptions extends ChangeOptions {
   /** The namespace that the key belongs to. The default is your own namespace. */
   namespace?: string;
   /**
-   * The key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the name of a custom
+   * The key's main role: `readonly` (the default), `worker`, `app`, `on-call`, `operator`, `admin`, or a custom
    * role. An unknown role grants no permissions until you create it. The server's first enabled key must be an
    * `admin` key for all queues in the `default` namespace that never expires, so that you can create more keys
    * with it.

@@ -2,7 +2,8 @@
 
 import type { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { methodPath, restBindings, restExtensions } from "@corvo/transport";
-import { denied } from "../../auth/permissions.js";
+import { dataAccess, type HttpAccess } from "../../auth/http-access.js";
+import { denied, neededBy } from "../../auth/permissions.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
@@ -29,6 +30,17 @@ export const authService = (deps: RpcDeps): Handlers<typeof AuthService> => ({
     const call = callOf(context);
     const who = principal(call);
     const { identity } = who;
+    const verdict = (access: HttpAccess) => {
+      const { resource, action } = neededBy(identity, access);
+      return { permission: `${resource}:${action}`, allowed: denied(who, access) === undefined };
+    };
+    const methods = deps.guard.accesses().map((access) => ({
+      method: methodPath(access.method),
+      rest: restBindings(access.method, restExtensions)
+        .map((one) => `${one.verb} ${one.template}`)
+        .join(", "),
+      ...verdict(access),
+    }));
     return {
       principal: who.name === "" ? "anonymous" : who.name,
       credential: identity.credential,
@@ -41,14 +53,7 @@ export const authService = (deps: RpcDeps): Handlers<typeof AuthService> => ({
       protectedMode: deps.guard.directory.open && !deps.options.insecureOpen,
       serverAdmin: who.overAll,
       callerId: identity.callerId,
-      capabilities: deps.guard.accesses().map((access) => ({
-        method: methodPath(access.method),
-        rest: restBindings(access.method, restExtensions)
-          .map((one) => `${one.verb} ${one.template}`)
-          .join(", "),
-        permission: `${access.resource}:${access.action}`,
-        allowed: denied(who, access) === undefined,
-      })),
+      capabilities: [...methods, verdict(dataAccess)],
     };
   },
   listAuditLogs: (request, context) => listAuditLogs(deps, callOf(context), request),

@@ -32,6 +32,7 @@ import { type Call, rejected, Turn } from "@corvo/transport";
 import { damagedJobsMax } from "@corvo/view";
 import { fullName, ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
+import { requireData } from "../../auth/user-data.js";
 import type { Chosen } from "../../features/bulk/by-ids.js";
 import {
   type BulkContext,
@@ -135,6 +136,8 @@ async function bulk(
   request: pb.BulkRequest,
 ): Promise<BulkResponse> {
   checkAction(request.action, request.moveToQueue, request.priority);
+  // As with `MoveJob`, other workers would get the jobs' data.
+  if (request.action === "move") requireData(deps.guard, call, "action");
   fullName(principalOf(call), request.moveToQueue);
   checkCondition(request.filter?.payloadJq ?? "");
   if (request.unchanged && request.token === "")

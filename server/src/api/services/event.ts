@@ -7,7 +7,6 @@ import type { SubscribeEventSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, pageSize } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
-import { revealsOthers } from "../../features/events/budget-data.js";
 import { gapData, gapType } from "../../features/events/encode.js";
 import { EventFilter, type EventView, eventViewOf, filterWarning, splitQuery } from "../../features/events/filter.js";
 import type { Handlers } from "../../rpc/service.js";
@@ -87,10 +86,10 @@ function workerTest(log: EventLog, workerId: string): (slot: number) => boolean 
 
 /**
  * Converts an event to its API message. `view` is set if the caller may see only some queues. The queue name is then
- * converted to the name that the caller uses, and event data that would reveal server-wide spending is omitted.
+ * converted to the name that the caller uses, and event data that the caller may not see is omitted.
  */
 function eventMessage(event: EventRecord, type: string, view: EventView | undefined): EventMessage {
-  const isHidden = view !== undefined && revealsOthers(type, event.data);
+  const isHidden = view?.hidesData(type, event.data);
   return {
     seq: BigInt(event.seq),
     type,

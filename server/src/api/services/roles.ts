@@ -5,6 +5,7 @@ import { rejected } from "@corvo/transport";
 import type { Directory } from "../../auth/key-directory.js";
 import { denied } from "../../auth/permissions.js";
 import type { Principal } from "../../auth/principal.js";
+import { forbidden } from "../../auth/refusals.js";
 import { CustomRole, isBuiltIn } from "../../auth/roles.js";
 import { commands } from "../../rpc/commands.js";
 import type { RpcDeps } from "../../rpc/deps.js";
@@ -24,6 +25,8 @@ const rolesOfKeyMax = 32;
 
 export const roleMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => {
   const changes = commands(deps, pb.AuthService);
+  /** A custom role can be older than the built-in role of the same name. */
+  const isOlderRole = (name: string): boolean => deps.guard.directory.roles.has(name);
   return {
     listRoles(_request, context) {
       const locked = lockedRoles(deps, principal(callOf(context)));
@@ -32,6 +35,7 @@ export const roleMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => {
         .map(({ request, createdMs, updatedMs }) => ({
           name: request.name,
           permissions: request.permissions,
+          hideData: request.hideData,
           createdAt: timestamp(createdMs),
           updatedAt: timestamp(updatedMs),
           locked: locked.has(request.name),
@@ -40,16 +44,23 @@ export const roleMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => {
     },
     setRole(request, context) {
       const call = callOf(context);
-      if (isBuiltIn(request.name))
+      if (isBuiltIn(request.name) && !isOlderRole(request.name))
         throw invalid("name", `"${request.name}" is a built-in role and cannot be changed. Choose another name.`);
-      const role = new CustomRole(request.permissions);
+      // A client that does not know this field must not reveal data by editing a role.
+      request.hideData ??= deps.guard.directory.roles.get(request.name)?.request.hideData;
+      const role = new CustomRole(request.permissions, request.name, request.hideData);
       checkQuota(deps.guard.directory, request.name, role);
       deps.guard.granting.assertMaySetPermissions(principal(call), request.name, role);
       return changes.setRole(request, context);
     },
     deleteRole(request, context) {
       const call = callOf(context);
-      if (isBuiltIn(request.name)) throw invalid("name", `"${request.name}" is a built-in role and cannot be deleted.`);
+      if (isBuiltIn(request.name)) {
+        if (!isOlderRole(request.name))
+          throw invalid("name", `"${request.name}" is a built-in role and cannot be deleted.`);
+        if (!principal(call).overAll)
+          throw forbidden(`Deleting "${request.name}" gives its keys the built-in role of that name. Ask an admin.`);
+      }
       deps.guard.granting.assertMayChangeRole(principal(call), request.name);
       return changes.deleteRole(request, context);
     },

@@ -19,6 +19,7 @@ import { type Call, rejected, Turn } from "@corvo/transport";
 import type { Requester, View } from "@corvo/view";
 import { ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
+import { requireData } from "../../auth/user-data.js";
 import {
   checkQueueIsNoPattern,
   filterOf,
@@ -89,6 +90,9 @@ const countedFields =
  */
 const countedFieldCharsMax = 1024;
 
+/** Reports whether jobs are counted or compared by a part of their payloads. */
+export const isPayloadPath = (name: string): boolean => name === "payload" || name.startsWith("payload.");
+
 async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsRequest): Promise<CountJobsResponse> {
   if (request.by.some((name) => name.length > countedFieldCharsMax))
     throw rejected(
@@ -107,6 +111,7 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
         field: "by",
       },
     );
+  if (request.by.some(isPayloadPath)) requireData(deps.guard, call, "by");
   const who = principalOf(call);
   const filter = filterOf(call, request.filter ?? create(SearchFilterSchema));
   const by = request.by.map((name) => ({

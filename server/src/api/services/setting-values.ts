@@ -37,7 +37,10 @@ function kind<Schema extends DescMessage>(schema: Schema, values: (message: Mess
 
 /** A pause is not among these values, because an edit keeps it and therefore does not conflict with it. */
 const kinds = new Map([
-  kind(RoleSchema, ({ permissions }) => permissionValues(permissions)),
+  kind(RoleSchema, ({ permissions, hideData }) => ({
+    ...permissionValues(permissions),
+    hide_data: hideData || undefined,
+  })),
   kind(BudgetSchema, (budget) => ({
     daily_usd: budget.dailyUsd,
     per_job_usd: budget.perJobUsd,

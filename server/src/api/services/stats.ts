@@ -8,6 +8,7 @@ import { type Clock, pageSize, toMessage } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
 import { fullName, ownName } from "../../auth/names.js";
 import { type Principal, principalOf } from "../../auth/principal.js";
+import { lacksData } from "../../auth/user-data.js";
 import { type DescribedGroup, type Reading, withExamples } from "../../features/error-groups/examples.js";
 import { readsOf } from "../../rpc/context.js";
 import { applied, setLogIndex } from "../../rpc/index-waits.js";
@@ -15,7 +16,7 @@ import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import { longRead } from "../interceptors/read-turns.js";
 import type { ServiceDeps } from "./deps.js";
-import { querySearchIndex } from "./search.js";
+import { isPayloadPath, querySearchIndex } from "./search.js";
 
 const minuteMs = 60_000;
 
@@ -41,7 +42,9 @@ export const statsService = (deps: ServiceDeps): Handlers<typeof pb.StatsService
     const compared = await querySearchIndex(deps, call, Number(minIndex), (view, timeMs, by) =>
       view.compare(id, found.queue, timeMs, by),
     );
-    return fromBinary(pb.CompareErrorGroupResponseSchema, compared);
+    const response = fromBinary(pb.CompareErrorGroupResponseSchema, compared);
+    if (lacksData(call)) response.facts = response.facts.filter(({ name }) => !isPayloadPath(name));
+    return response;
   },
 });
 

@@ -175,8 +175,8 @@ function apiKeys({ ofServer: { guard } }: Reader, keyHash: string, secret = ""):
 }
 
 function role({ ofServer }: Reader, { name }: Named): Setting[] {
-  const permissions = ofServer.guard.directory.roles.get(name)?.request.permissions;
-  const message = permissions && create(RoleSchema, { permissions });
+  const stored = ofServer.guard.directory.roles.get(name)?.request;
+  const message = stored && create(RoleSchema, { permissions: stored.permissions, hideData: stored.hideData });
   return [{ kind: "role", namespace: defaultNamespace, subject: name, message }];
 }
 

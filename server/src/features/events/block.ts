@@ -88,8 +88,7 @@ export class EventBlock {
   private cut(form: EventForm, encoded: Encoded, matches: readonly number[], filter: EventFilter): Buffer {
     if (filter.view !== undefined) {
       encoder.pos = 0;
-      const { view } = filter;
-      for (const i of matches) encoder.add(form, this.events, this.firstSeq + i, (queue) => view.shown(queue));
+      for (const i of matches) encoder.add(form, this.events, this.firstSeq + i, filter.view);
       return Buffer.from(encoder.buf.subarray(0, encoder.pos));
     }
     const { bytes, starts } = encoded;

@@ -5,7 +5,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { type EventExtra, type EventLog, type EventQueue, type EventWorker, eventTypes } from "@corvo/engine";
 import { SubscribeEventSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { jobIdBytes, putJobId } from "@corvo/protocol";
-import { revealsOthers } from "./budget-data.js";
+import type { EventView } from "./filter.js";
 
 /**
  * The wire format of an event. With `sse`, each server-sent event is in its own HTTP/1.1 chunk, because Corvo 0.3
@@ -90,13 +90,9 @@ function textsOf(text: string): Texts {
   return { json: jsonInside(text), plain: encoder.encode(text) };
 }
 
-/**
- * Returns an event's data. Returns undefined if the event has no data, or if the data reveals server-wide spending and
- * the subscriber's access is restricted.
- */
-function dataOf(type: number, extra: EventExtra | undefined, isRestricted: boolean): Uint8Array | undefined {
-  if (extra === undefined || extra.data.length === 0 || (isRestricted && revealsOthers(type, extra.data)))
-    return undefined;
+/** Returns an event's data, or undefined if it has none that the subscriber may see. */
+function dataOf(type: number, extra: EventExtra | undefined, view: EventView | undefined): Uint8Array | undefined {
+  if (extra === undefined || extra.data.length === 0 || view?.hidesData(eventTypes[type], extra.data)) return undefined;
   return extra.data;
 }
 
@@ -112,19 +108,19 @@ export class EventEncoder {
   private digits: Uint8Array = new Uint8Array(0);
   private varint: Uint8Array = new Uint8Array(0);
 
-  add(form: EventForm, events: EventLog, seq: number, shownQueue?: (queue: string) => string): void {
-    if (form === "sse") this.addSse(events, seq, shownQueue);
-    else this.addRpc(events, seq, shownQueue);
+  add(form: EventForm, events: EventLog, seq: number, view?: EventView): void {
+    if (form === "sse") this.addSse(events, seq, view);
+    else this.addRpc(events, seq, view);
   }
 
-  private addSse(events: EventLog, seq: number, shownQueue: ((queue: string) => string) | undefined): void {
+  private addSse(events: EventLog, seq: number, view: EventView | undefined): void {
     const at = events.slot(seq);
     const type = types[events.typeAt(at)];
-    const queue = this.queue(events.queueAt(at), shownQueue);
+    const queue = this.queue(events.queueAt(at), view);
     const worker = this.worker(events.workerAt(at));
     const actor = this.actor(events.actorAt(at));
     const extra = events.extraAt(at);
-    const raw = dataOf(events.typeAt(at), extra, shownQueue !== undefined);
+    const raw = dataOf(events.typeAt(at), extra, view);
     const data = raw && oneLine(raw);
     const reason =
       extra === undefined || extra.reason.length === 0 ? undefined : jsonInside(new TextDecoder().decode(extra.reason));
@@ -192,14 +188,14 @@ export class EventEncoder {
     this.buf[this.pos++] = 0x0a;
   }
 
-  private addRpc(events: EventLog, seq: number, shownQueue: ((queue: string) => string) | undefined): void {
+  private addRpc(events: EventLog, seq: number, view: EventView | undefined): void {
     const at = events.slot(seq);
     const type = types[events.typeAt(at)];
-    const queue = this.queue(events.queueAt(at), shownQueue);
+    const queue = this.queue(events.queueAt(at), view);
     const worker = this.worker(events.workerAt(at));
     const actor = this.actor(events.actorAt(at));
     const extra = events.extraAt(at);
-    const data = dataOf(events.typeAt(at), extra, shownQueue !== undefined);
+    const data = dataOf(events.typeAt(at), extra, view);
     this.ensure(256 + size(queue?.plain) + size(worker?.plain) + size(actor?.plain) + size(data) + size(extra?.reason));
     const start = this.pos;
     this.pos += envelopeBytes;
@@ -245,9 +241,9 @@ export class EventEncoder {
     this.buf.writeUInt32BE(this.pos - start - envelopeBytes, start + 1);
   }
 
-  private queue(queue: EventQueue | undefined, shown: ((queue: string) => string) | undefined): Texts | undefined {
+  private queue(queue: EventQueue | undefined, view: EventView | undefined): Texts | undefined {
     if (queue === undefined) return undefined;
-    if (shown !== undefined) return textsOf(shown(queue.name));
+    if (view !== undefined) return textsOf(view.shown(queue.name));
     let texts = queueTexts.get(queue);
     if (texts === undefined) queueTexts.set(queue, (texts = textsOf(queue.name)));
     return texts;

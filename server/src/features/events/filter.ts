@@ -5,6 +5,7 @@ import { parseJobId } from "@corvo/protocol";
 import { quotedAscii, rejected } from "@corvo/transport";
 import { fullName, mayKnowQueue, ownName } from "../../auth/names.js";
 import type { Principal } from "../../auth/principal.js";
+import { revealsOthers } from "./budget-data.js";
 
 /** The queues, jobs and event types for which a subscriber wants events. An empty list matches everything. */
 export interface EventQuery {
@@ -61,6 +62,8 @@ export interface EventView {
   readonly key: string;
   sees(queue: string): boolean;
   shown(queue: string): string;
+  /** Reports whether the caller gets an event without its data. */
+  hidesData(type: string, data: Uint8Array): boolean;
   /** Throws if the caller may not use this queue name in a filter. */
   readonly checkName?: (queue: string) => void;
 }
@@ -120,9 +123,11 @@ export function eventViewOf(principal: Principal | undefined): EventView | undef
   const { prefix, identity } = principal;
   const strict = prefix !== "" || identity.inScope !== undefined;
   return {
-    key: JSON.stringify([principal.namespace, identity.queueScope]),
+    key: JSON.stringify([principal.namespace, identity.queueScope, identity.readsData]),
     sees: (queue) => (queue === "" ? !strict : mayKnowQueue(principal, queue)),
     shown: (queue) => ownName(principal, queue),
+    // Progress is the only data of an event that comes from a user.
+    hidesData: (type, data) => (type === "progress" ? !identity.readsData : revealsOthers(type, data)),
     // On a sharded server, a stream cannot include the events of another namespace. An admin who filters by such a
     // queue, for example `acme::mail`, gets an error instead of a stream that silently stays empty.
     checkName: principal.ownsServerSettings ? (queue) => fullName(principal, queue) : undefined,

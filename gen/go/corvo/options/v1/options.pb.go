@@ -568,7 +568,11 @@ type FieldRules struct {
 	ForDetails bool `protobuf:"varint,317,opt,name=for_details,json=forDetails,proto3" json:"for_details,omitempty"`
 	// Chain steps and batch callbacks can have the option, and a replay keeps it. The generator copies such a field into
 	// `JobOptions`.
-	ForFollowUps  bool `protobuf:"varint,318,opt,name=for_follow_ups,json=forFollowUps,proto3" json:"for_follow_ups,omitempty"`
+	ForFollowUps bool `protobuf:"varint,318,opt,name=for_follow_ups,json=forFollowUps,proto3" json:"for_follow_ups,omitempty"`
+	// The field has a user's data, is computed from it, or searches in it. For a caller without the permission `data:read`,
+	// the server rejects a request that sets the field. It removes the field from a response, and names it in the
+	// `hidden_fields` of the nearest message that has such a list. `payload` and `result_or_checkpoint` imply this option.
+	UserData      bool `protobuf:"varint,350,opt,name=user_data,json=userData,proto3" json:"user_data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -883,6 +887,13 @@ func (x *FieldRules) GetForFollowUps() bool {
 	return false
 }
 
+func (x *FieldRules) GetUserData() bool {
+	if x != nil {
+		return x.UserData
+	}
+	return false
+}
+
 // Options of one method. Except for the rules on unknown fields, they affect only REST.
 type MethodRules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1084,6 +1095,10 @@ type Access struct {
 	App bool `protobuf:"varint,8,opt,name=app,proto3" json:"app,omitempty"`
 	// Another action that also allows the method, because it can do at least as much harm.
 	BroaderAction string `protobuf:"bytes,9,opt,name=broader_action,json=broaderAction,proto3" json:"broader_action,omitempty"`
+	// True: the caller also needs the permission `data:read`. Set it if the response is useless without the fields that
+	// have `user_data`, or if the method can send a user's data somewhere else or give somebody access to it. The default
+	// is true for `CALLER_WORKER` and `CALLER_ADMIN`. The role `on-call` may call the other methods of `operator`.
+	NeedsData     *bool `protobuf:"varint,350,opt,name=needs_data,json=needsData,proto3,oneof" json:"needs_data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1179,6 +1194,13 @@ func (x *Access) GetBroaderAction() string {
 		return x.BroaderAction
 	}
 	return ""
+}
+
+func (x *Access) GetNeedsData() bool {
+	if x != nil && x.NeedsData != nil {
+		return *x.NeedsData
+	}
+	return false
 }
 
 // Makes a method a command: the server validates the request, writes it to the log, and lets the engine execute it.
@@ -1966,7 +1988,7 @@ var File_corvo_options_v1_options_proto protoreflect.FileDescriptor
 
 const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xa2\n" +
+	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xc0\n" +
 	"\n" +
 	"\n" +
 	"FieldRules\x12\x1b\n" +
@@ -2017,7 +2039,8 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\tfor_lists\x18\xbc\x02 \x01(\bR\bforLists\x12 \n" +
 	"\vfor_details\x18\xbd\x02 \x01(\bR\n" +
 	"forDetails\x12%\n" +
-	"\x0efor_follow_ups\x18\xbe\x02 \x01(\bR\fforFollowUpsB\x06\n" +
+	"\x0efor_follow_ups\x18\xbe\x02 \x01(\bR\fforFollowUps\x12\x1c\n" +
+	"\tuser_data\x18\xde\x02 \x01(\bR\buserDataB\x06\n" +
 	"\x04_minB\x06\n" +
 	"\x04_maxB\b\n" +
 	"\x06_above\"\x83\x04\n" +
@@ -2040,7 +2063,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
 	"known_only\x18\f \x01(\bR\tknownOnly\x12'\n" +
 	"\x0fignores_unknown\x18\r \x01(\bR\x0eignoresUnknown\x12#\n" +
-	"\rwarned_fields\x18\x0e \x03(\tR\fwarnedFields\"\x9e\x02\n" +
+	"\rwarned_fields\x18\x0e \x03(\tR\fwarnedFields\"\xd2\x02\n" +
 	"\x06Access\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x16\n" +
 	"\x06action\x18\x02 \x01(\tR\x06action\x120\n" +
@@ -2050,7 +2073,10 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\tunlimited\x18\x06 \x01(\bR\tunlimited\x12\x14\n" +
 	"\x05daily\x18\a \x01(\bR\x05daily\x12\x10\n" +
 	"\x03app\x18\b \x01(\bR\x03app\x12%\n" +
-	"\x0ebroader_action\x18\t \x01(\tR\rbroaderAction\"\x9b\x01\n" +
+	"\x0ebroader_action\x18\t \x01(\tR\rbroaderAction\x12#\n" +
+	"\n" +
+	"needs_data\x18\xde\x02 \x01(\bH\x00R\tneedsData\x88\x01\x01B\r\n" +
+	"\v_needs_data\"\x9b\x01\n" +
 	"\aCommand\x12\x12\n" +
 	"\x04verb\x18\x01 \x01(\rR\x04verb\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -2262,6 +2288,7 @@ func file_corvo_options_v1_options_proto_init() {
 		return
 	}
 	file_corvo_options_v1_options_proto_msgTypes[0].OneofWrappers = []any{}
+	file_corvo_options_v1_options_proto_msgTypes[2].OneofWrappers = []any{}
 	file_corvo_options_v1_options_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -158,7 +158,7 @@ SDK_ENUM_FIELD_NUMBER: _ClassVar[int]
 sdk_enum: _descriptor.FieldDescriptor
 
 class FieldRules(_message.Message):
-    __slots__ = ("json_text", "rest_name", "always", "hidden", "json_object", "unit", "keep_null", "names", "list_key", "known_only", "required", "max_length", "min_items", "max_items", "min", "max", "above", "words", "pattern", "format", "items", "refusal", "free_text", "rest_alias", "known_words", "expects_object", "max_bytes", "payload", "result_or_checkpoint", "truncate_bytes", "ignore_case", "rest_max_items", "not_empty", "overrides", "any_in_import", "engine_level", "for_handlers", "for_lists", "for_details", "for_follow_ups")
+    __slots__ = ("json_text", "rest_name", "always", "hidden", "json_object", "unit", "keep_null", "names", "list_key", "known_only", "required", "max_length", "min_items", "max_items", "min", "max", "above", "words", "pattern", "format", "items", "refusal", "free_text", "rest_alias", "known_words", "expects_object", "max_bytes", "payload", "result_or_checkpoint", "truncate_bytes", "ignore_case", "rest_max_items", "not_empty", "overrides", "any_in_import", "engine_level", "for_handlers", "for_lists", "for_details", "for_follow_ups", "user_data")
     JSON_TEXT_FIELD_NUMBER: _ClassVar[int]
     REST_NAME_FIELD_NUMBER: _ClassVar[int]
     ALWAYS_FIELD_NUMBER: _ClassVar[int]
@@ -199,6 +199,7 @@ class FieldRules(_message.Message):
     FOR_LISTS_FIELD_NUMBER: _ClassVar[int]
     FOR_DETAILS_FIELD_NUMBER: _ClassVar[int]
     FOR_FOLLOW_UPS_FIELD_NUMBER: _ClassVar[int]
+    USER_DATA_FIELD_NUMBER: _ClassVar[int]
     json_text: bool
     rest_name: str
     always: bool
@@ -239,7 +240,8 @@ class FieldRules(_message.Message):
     for_lists: bool
     for_details: bool
     for_follow_ups: bool
-    def __init__(self, json_text: _Optional[bool] = ..., rest_name: _Optional[str] = ..., always: _Optional[bool] = ..., hidden: _Optional[bool] = ..., json_object: _Optional[bool] = ..., unit: _Optional[str] = ..., keep_null: _Optional[bool] = ..., names: _Optional[_Union[Names, str]] = ..., list_key: _Optional[str] = ..., known_only: _Optional[bool] = ..., required: _Optional[bool] = ..., max_length: _Optional[int] = ..., min_items: _Optional[int] = ..., max_items: _Optional[int] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., above: _Optional[float] = ..., words: _Optional[_Iterable[str]] = ..., pattern: _Optional[str] = ..., format: _Optional[_Union[Format, str]] = ..., items: _Optional[_Union[FieldRules, _Mapping]] = ..., refusal: _Optional[str] = ..., free_text: _Optional[bool] = ..., rest_alias: _Optional[str] = ..., known_words: _Optional[str] = ..., expects_object: _Optional[bool] = ..., max_bytes: _Optional[int] = ..., payload: _Optional[bool] = ..., result_or_checkpoint: _Optional[bool] = ..., truncate_bytes: _Optional[int] = ..., ignore_case: _Optional[bool] = ..., rest_max_items: _Optional[int] = ..., not_empty: _Optional[bool] = ..., overrides: _Optional[_Iterable[str]] = ..., any_in_import: _Optional[bool] = ..., engine_level: _Optional[int] = ..., for_handlers: _Optional[bool] = ..., for_lists: _Optional[bool] = ..., for_details: _Optional[bool] = ..., for_follow_ups: _Optional[bool] = ...) -> None: ...
+    user_data: bool
+    def __init__(self, json_text: _Optional[bool] = ..., rest_name: _Optional[str] = ..., always: _Optional[bool] = ..., hidden: _Optional[bool] = ..., json_object: _Optional[bool] = ..., unit: _Optional[str] = ..., keep_null: _Optional[bool] = ..., names: _Optional[_Union[Names, str]] = ..., list_key: _Optional[str] = ..., known_only: _Optional[bool] = ..., required: _Optional[bool] = ..., max_length: _Optional[int] = ..., min_items: _Optional[int] = ..., max_items: _Optional[int] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., above: _Optional[float] = ..., words: _Optional[_Iterable[str]] = ..., pattern: _Optional[str] = ..., format: _Optional[_Union[Format, str]] = ..., items: _Optional[_Union[FieldRules, _Mapping]] = ..., refusal: _Optional[str] = ..., free_text: _Optional[bool] = ..., rest_alias: _Optional[str] = ..., known_words: _Optional[str] = ..., expects_object: _Optional[bool] = ..., max_bytes: _Optional[int] = ..., payload: _Optional[bool] = ..., result_or_checkpoint: _Optional[bool] = ..., truncate_bytes: _Optional[int] = ..., ignore_case: _Optional[bool] = ..., rest_max_items: _Optional[int] = ..., not_empty: _Optional[bool] = ..., overrides: _Optional[_Iterable[str]] = ..., any_in_import: _Optional[bool] = ..., engine_level: _Optional[int] = ..., for_handlers: _Optional[bool] = ..., for_lists: _Optional[bool] = ..., for_details: _Optional[bool] = ..., for_follow_ups: _Optional[bool] = ..., user_data: _Optional[bool] = ...) -> None: ...
 
 class MethodRules(_message.Message):
     __slots__ = ("success_status", "flag_field", "flagged_status", "empty_unless", "status_word", "error_code", "raw_body", "body_optional", "error_code_always", "refused_with_400", "plain_errors", "known_only", "ignores_unknown", "warned_fields")
@@ -274,7 +276,7 @@ class MethodRules(_message.Message):
     def __init__(self, success_status: _Optional[int] = ..., flag_field: _Optional[str] = ..., flagged_status: _Optional[int] = ..., empty_unless: _Optional[str] = ..., status_word: _Optional[str] = ..., error_code: _Optional[str] = ..., raw_body: _Optional[str] = ..., body_optional: _Optional[bool] = ..., error_code_always: _Optional[bool] = ..., refused_with_400: _Optional[bool] = ..., plain_errors: _Optional[str] = ..., known_only: _Optional[bool] = ..., ignores_unknown: _Optional[bool] = ..., warned_fields: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Access(_message.Message):
-    __slots__ = ("resource", "action", "caller", "scope", "cost", "unlimited", "daily", "app", "broader_action")
+    __slots__ = ("resource", "action", "caller", "scope", "cost", "unlimited", "daily", "app", "broader_action", "needs_data")
     RESOURCE_FIELD_NUMBER: _ClassVar[int]
     ACTION_FIELD_NUMBER: _ClassVar[int]
     CALLER_FIELD_NUMBER: _ClassVar[int]
@@ -284,6 +286,7 @@ class Access(_message.Message):
     DAILY_FIELD_NUMBER: _ClassVar[int]
     APP_FIELD_NUMBER: _ClassVar[int]
     BROADER_ACTION_FIELD_NUMBER: _ClassVar[int]
+    NEEDS_DATA_FIELD_NUMBER: _ClassVar[int]
     resource: str
     action: str
     caller: Caller
@@ -293,7 +296,8 @@ class Access(_message.Message):
     daily: bool
     app: bool
     broader_action: str
-    def __init__(self, resource: _Optional[str] = ..., action: _Optional[str] = ..., caller: _Optional[_Union[Caller, str]] = ..., scope: _Optional[_Union[Scope, str]] = ..., cost: _Optional[str] = ..., unlimited: _Optional[bool] = ..., daily: _Optional[bool] = ..., app: _Optional[bool] = ..., broader_action: _Optional[str] = ...) -> None: ...
+    needs_data: bool
+    def __init__(self, resource: _Optional[str] = ..., action: _Optional[str] = ..., caller: _Optional[_Union[Caller, str]] = ..., scope: _Optional[_Union[Scope, str]] = ..., cost: _Optional[str] = ..., unlimited: _Optional[bool] = ..., daily: _Optional[bool] = ..., app: _Optional[bool] = ..., broader_action: _Optional[str] = ..., needs_data: _Optional[bool] = ...) -> None: ...
 
 class Command(_message.Message):
     __slots__ = ("verb", "name", "adds_jobs", "may_need_archive", "engine_level")

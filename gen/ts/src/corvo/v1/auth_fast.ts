@@ -57,6 +57,7 @@ export const SetRoleRequestTag = {
   requestId: 882,
   validateOnly: 1520,
   expectedVersion: 2202,
+  hideData: 2800,
 } as const;
 
 /** What `encodeSetRoleRequest` writes. What is absent or zero is not written. */
@@ -66,6 +67,7 @@ export interface SetRoleRequestInit {
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
   expectedVersion?: string | Uint8Array;
+  hideData?: boolean;
 }
 
 let permissionsOfSetRoleRequest = 0;
@@ -82,6 +84,7 @@ export function encodeSetRoleRequest(w: Writer, init: SetRoleRequestInit): void 
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
   if (init.expectedVersion !== undefined && init.expectedVersion.length > 0) putStringOrBytes(w, 2202, init.expectedVersion);
+  if (init.hideData !== undefined) putBool(w, 2800, init.hideData);
 }
 
 /** Tags of corvo.v1.DeleteRoleRequest for the put functions. */

@@ -67,6 +67,7 @@ export interface JobFields {
   stableKey: Job["stableKey"];
   options: Job["options"];
   changedIndex: Job["changedIndex"];
+  hiddenFields: Job["hiddenFields"];
 }
 
 export function newJob(request: EnqueueRequestReader, own: JobFields): Job {
@@ -136,6 +137,7 @@ export function newJob(request: EnqueueRequestReader, own: JobFields): Job {
     stableKey: own.stableKey,
     options: own.options,
     changedIndex: own.changedIndex,
+    hiddenFields: own.hiddenFields,
   };
 }
 
@@ -169,6 +171,7 @@ export interface JobSummaryFields {
   undoneCount: JobSummary["undoneCount"];
   payloadOmitted: JobSummary["payloadOmitted"];
   options: JobSummary["options"];
+  hiddenFields: JobSummary["hiddenFields"];
 }
 
 export function newJobSummary(request: EnqueueRequestReader, own: JobSummaryFields): JobSummary {
@@ -208,5 +211,6 @@ export function newJobSummary(request: EnqueueRequestReader, own: JobSummaryFiel
     undoneCount: own.undoneCount,
     payloadOmitted: own.payloadOmitted,
     options: own.options,
+    hiddenFields: own.hiddenFields,
   };
 }

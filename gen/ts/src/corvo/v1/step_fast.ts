@@ -286,6 +286,9 @@ export class StepRecordReader extends Reader {
   skippable = false;
   skipReasonStart = 0;
   skipReasonEnd = 0;
+  hiddenFieldsCount = 0;
+  hiddenFieldsStart: Int32Array<ArrayBuffer> = noItems;
+  hiddenFieldsEnd: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -354,6 +357,7 @@ export class StepRecordReader extends Reader {
     this.skippable = false;
     this.skipReasonStart = 0;
     this.skipReasonEnd = 0;
+    this.hiddenFieldsCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1056,6 +1060,28 @@ export class StepRecordReader extends Reader {
           this.fingerprintFieldsEnd = pos += n;
           break;
         }
+        case 350: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.hiddenFieldsCount++;
+          if (i === this.hiddenFieldsStart.length) {
+            this.hiddenFieldsStart = grown(this.hiddenFieldsStart);
+            this.hiddenFieldsEnd = grown(this.hiddenFieldsEnd);
+          }
+          this.hiddenFieldsStart[i] = pos;
+          this.hiddenFieldsEnd[i] = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1127,6 +1153,8 @@ export class StepRecordReader extends Reader {
   get skipReasonBytes(): Uint8Array { return bytesAt(this.buf, this.skipReasonStart, this.skipReasonEnd); }
   get skipReason(): string { return textAt(this.buf, this.skipReasonStart, this.skipReasonEnd); }
   get hasSkipReason(): boolean { return this.skipReasonEnd > this.skipReasonStart; }
+  get hiddenFieldsBytes(): Uint8Array[] { return mapRanges(this.buf, this.hiddenFieldsStart, this.hiddenFieldsEnd, this.hiddenFieldsCount, bytesAt); }
+  get hiddenFields(): string[] { return mapRanges(this.buf, this.hiddenFieldsStart, this.hiddenFieldsEnd, this.hiddenFieldsCount, textAt); }
 }
 
 /** Tags of corvo.v1.StepRecord for the put functions. */
@@ -1170,6 +1198,7 @@ export const StepRecordTag = {
   keepSteps: 338,
   skippable: 344,
   skipReason: 354,
+  hiddenFields: 2802,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -1213,6 +1242,7 @@ export interface StepRecordInit {
   keepSteps?: readonly (string | Uint8Array)[];
   skippable?: boolean;
   skipReason?: string | Uint8Array;
+  hiddenFields?: readonly (string | Uint8Array)[];
 }
 
 let startedAtOfStepRecord = 0;
@@ -1283,6 +1313,7 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.skippable !== undefined && init.skippable) putBool(w, 344, init.skippable);
   if (init.skipReason !== undefined && init.skipReason.length > 0) putStringOrBytes(w, 354, init.skipReason);
   if (init.fingerprintFields !== undefined && init.fingerprintFields.length > 0) putStringOrBytes(w, 402, init.fingerprintFields);
+  if (init.hiddenFields !== undefined) for (const one of init.hiddenFields) putStringOrBytes(w, 2802, one);
 }
 
 /** Reads corvo.v1.StepStart. */
@@ -3236,6 +3267,9 @@ export class UnreadSignalReader extends Reader {
   hasSentAt = false;
   late = false;
   valueOmitted = false;
+  hiddenFieldsCount = 0;
+  hiddenFieldsStart: Int32Array<ArrayBuffer> = noItems;
+  hiddenFieldsEnd: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3251,6 +3285,7 @@ export class UnreadSignalReader extends Reader {
     this.hasSentAt = false;
     this.late = false;
     this.valueOmitted = false;
+    this.hiddenFieldsCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3360,6 +3395,28 @@ export class UnreadSignalReader extends Reader {
           }
           break;
         }
+        case 350: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.hiddenFieldsCount++;
+          if (i === this.hiddenFieldsStart.length) {
+            this.hiddenFieldsStart = grown(this.hiddenFieldsStart);
+            this.hiddenFieldsEnd = grown(this.hiddenFieldsEnd);
+          }
+          this.hiddenFieldsStart[i] = pos;
+          this.hiddenFieldsEnd[i] = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -3375,6 +3432,8 @@ export class UnreadSignalReader extends Reader {
   get hasValueJson(): boolean { return this.valueJsonEnd > this.valueJsonStart; }
   get sentAtBytes(): Uint8Array { return bytesAt(this.buf, this.sentAtStart, this.sentAtEnd); }
   get sentAt(): TimestampReader { return new TimestampReader().read(this.buf, this.sentAtStart, this.sentAtEnd); }
+  get hiddenFieldsBytes(): Uint8Array[] { return mapRanges(this.buf, this.hiddenFieldsStart, this.hiddenFieldsEnd, this.hiddenFieldsCount, bytesAt); }
+  get hiddenFields(): string[] { return mapRanges(this.buf, this.hiddenFieldsStart, this.hiddenFieldsEnd, this.hiddenFieldsCount, textAt); }
 }
 
 /** Tags of corvo.v1.UnreadSignal for the put functions. */
@@ -3384,6 +3443,7 @@ export const UnreadSignalTag = {
   sentAt: 26,
   late: 1760,
   valueOmitted: 1720,
+  hiddenFields: 2802,
 } as const;
 
 /** What `encodeUnreadSignal` writes. What is absent or zero is not written. */
@@ -3393,6 +3453,7 @@ export interface UnreadSignalInit {
   sentAt?: TimestampInit;
   late?: boolean;
   valueOmitted?: boolean;
+  hiddenFields?: readonly (string | Uint8Array)[];
 }
 
 let sentAtOfUnreadSignal = 0;
@@ -3407,4 +3468,5 @@ export function encodeUnreadSignal(w: Writer, init: UnreadSignalInit): void {
   }
   if (init.valueOmitted !== undefined && init.valueOmitted) putBool(w, 1720, init.valueOmitted);
   if (init.late !== undefined && init.late) putBool(w, 1760, init.late);
+  if (init.hiddenFields !== undefined) for (const one of init.hiddenFields) putStringOrBytes(w, 2802, one);
 }

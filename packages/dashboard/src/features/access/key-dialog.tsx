@@ -21,6 +21,7 @@ const builtIn = [
   { value: "readonly", label: "readonly: can view, but not change anything" },
   { value: "worker", label: "worker: can enqueue and process jobs" },
   { value: "app", label: "app: can also search, cancel and schedule jobs" },
+  { value: "on-call", label: "on-call: can manage jobs and queues, but not see job data" },
   { value: "operator", label: "operator: can also manage jobs and queues" },
   { value: "admin", label: "admin: can also manage keys and settings" },
 ];

@@ -21,6 +21,7 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
   const resources = useMemo(() => resourcesOf(capabilities.map(({ permission }) => permission)), [capabilities]);
   const [typed, setName] = useState(role?.name ?? "");
   const [granted, setGranted] = useState<ReadonlySet<string>>(() => grantsOf(role?.permissions ?? [], resources));
+  const [hideData, setHideData] = useState(role?.hideData ?? false);
   const name = typedName(typed, role?.name);
   const permissions = permissionsOf(granted, resources);
   const toggle = (grant: string): void => {
@@ -43,7 +44,7 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
     permissions.length === 0
       ? "Select at least one permission"
       : tooMuch && `You cannot grant ${tooMuch}, because you do not have that permission`;
-  const set = setRole(name, permissions, role !== undefined);
+  const set = setRole(name, permissions, hideData || role?.hideData ? hideData : undefined, role !== undefined);
   return (
     <Dialog
       title={role ? `Edit ${role.name}` : "Create role"}
@@ -54,6 +55,10 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
       onClose={onClose}
     >
       {!role && <TextField label="Name" value={typed} onText={setName} fault={fault} spellCheck={false} />}
+      <label className="row">
+        <input type="checkbox" className="check" checked={hideData} onChange={() => setHideData(!hideData)} />
+        Hide payloads, results and other job data
+      </label>
       <div className="grants">
         {resources.map(({ name: resource, actions }) => (
           <fieldset key={resource}>
@@ -91,15 +96,16 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
 
 type Permissions = readonly MessageInitShape<typeof PermissionSchema>[];
 
-const setRole = (name: string, permissions: Permissions, exists: boolean) =>
+const setRole = (name: string, permissions: Permissions, hideData: boolean | undefined, exists: boolean) =>
   call(
     AuthService.method.setRole,
-    { name, permissions: [...permissions] },
+    { name, permissions: [...permissions], hideData },
     corvo(
       "role",
       "set",
       name || "NAME",
       ...permissions.flatMap((one) => flag("allow", grantText(one))),
+      ...flag("hide-data", hideData?.toString()),
       ...flag("reset", exists),
     ),
   );

@@ -44,7 +44,7 @@ export default function RolesPage() {
     <>
       <PageHead
         title="Access"
-        summary="A role defines what an API key is allowed to do. The built-in roles are readonly, worker, app, operator and admin."
+        summary="A role defines what an API key is allowed to do. The built-in roles are readonly, worker, app, on-call, operator and admin."
         call={call(listRoles, {}, corvo("role", "list"))}
       >
         <ActionButton method={setRole} icon="plus" onClick={() => setEdited("new")}>
@@ -92,8 +92,8 @@ const columns: Column<Role>[] = [
     title: "Permissions",
     phone: 2,
     className: "muted",
-    cell: ({ permissions }) => {
-      const text = permissions.map(grantText).join(", ");
+    cell: ({ permissions, hideData }) => {
+      const text = (hideData ? "(hides data) " : "") + permissions.map(grantText).join(", ");
       return <span title={text}>{text}</span>;
     },
   },

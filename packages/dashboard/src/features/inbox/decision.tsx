@@ -168,7 +168,7 @@ function Content({ job, result, steps, records, dueMs }: ContentProps) {
         <div className="cap">
           <h3>Payload</h3>
         </div>
-        <JsonView text={job.payloadJson} name={job.id} />
+        <JsonView text={job.payloadJson} name={job.id} isHidden={job.hiddenFields.includes("payload")} />
       </section>
       {steps.length + records.length > 0 && <StepsPanel job={job} steps={records} iterations={steps} />}
     </>

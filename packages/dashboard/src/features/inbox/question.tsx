@@ -32,7 +32,7 @@ export function QuestionContext({ job, hold, steps }: { job: Job; hold: Hold; st
         <div className="cap">
           <h3>Payload</h3>
         </div>
-        <JsonView text={job.payloadJson} name={job.id} />
+        <JsonView text={job.payloadJson} name={job.id} isHidden={job.hiddenFields.includes("payload")} />
       </section>
     </>
   );

@@ -17,6 +17,7 @@ import { jobsWhere } from "../../words/addresses.js";
 import { attemptsOf, attemptsText } from "../../words/attempts.js";
 import { payloadIs } from "../../words/conditions.js";
 import { eventWords } from "../../words/events.js";
+import { ifHidden } from "../../words/hidden.js";
 import { bytes, exact } from "../../words/numbers.js";
 import { stateName } from "../../words/states.js";
 import { bothZones, msOf, precise } from "../../words/time.js";
@@ -119,13 +120,14 @@ function Details({
   const attemptCount = attempts.filter((_, i) => attempts[i - 1]?.outcome !== "suspended").length;
   const document = (title: string, text: string, empty: string, reason?: string): Tab => ({
     title,
-    note: text === "" ? undefined : bytes(new Blob([text]).size),
+    note: text === "" ? ifHidden(job, title.toLowerCase()) : bytes(new Blob([text]).size),
     content: () =>
-      text === "" ? (
+      text === "" && !ifHidden(job, title.toLowerCase()) ? (
         <Empty title={empty}>{reason}</Empty>
       ) : (
         <JsonView
           text={text}
+          isHidden={text === ""}
           name={`${job.id}-${title.toLowerCase()}`}
           onValue={
             title === "Payload"

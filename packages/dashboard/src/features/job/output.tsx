@@ -3,9 +3,11 @@ import { type Job, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type OutputEntry, OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
 import { memo, useLayoutEffect, useMemo, useRef, useState } from "react";
 import { describeError, isUnreachable } from "../../api/errors.js";
+import { useSession } from "../../api/session.js";
 import { Button } from "../../components/button.js";
 import { StateMark } from "../../components/data.js";
 import { LongText } from "../../components/long-text.js";
+import { hiddenNote } from "../../words/hidden.js";
 import { type OutputLine, outputLines, reachesLevel } from "../../words/output.js";
 import { msOf, precise } from "../../words/time.js";
 import { useOutput } from "./use-output.js";
@@ -18,8 +20,13 @@ const levels = [
 ];
 const linesPerPage = 300;
 
-/** Shows nothing until the job has written something, because most jobs never do. */
 export function Output({ job }: { job: Job }) {
+  if (useSession().readsData) return <OutputPanel job={job} />;
+  return <p className="table-note">The job's logs and output are hidden. {hiddenNote}</p>;
+}
+
+/** Shows nothing until the job has written something, because most jobs never do. */
+function OutputPanel({ job }: { job: Job }) {
   const { entries, error } = useOutput(job);
   const [step, setStep] = useState("");
   const [level, setLevel] = useState("debug");

@@ -8,6 +8,7 @@ import type { Column } from "../../components/table.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { attemptsText } from "../../words/attempts.js";
+import { ifHidden } from "../../words/hidden.js";
 import { optionsIn, optionText } from "../../words/job-options.js";
 import { valueAt } from "../../words/json-value.js";
 import { duration, money } from "../../words/numbers.js";
@@ -51,7 +52,7 @@ const why: Column<ListedJob> = {
 const payload: Column<ListedJob> = {
   title: "Payload",
   className: "muted",
-  cell: ({ job }) => payloadText(job.payloadJson),
+  cell: ({ job }) => ifHidden(job, "payload") ?? payloadText(job.payloadJson),
 };
 const tries: Column<ListedJob> = {
   title: "Attempt",
@@ -109,7 +110,12 @@ export function columnsNamed(names: readonly string[]): Column<ListedJob>[] {
     choices.find(({ title }) => title === name) ?? {
       title: name,
       width: upTo(150),
-      cell: ({ job }) => <Value json={name.startsWith("tag.") ? job.tagsJson : job.payloadJson} name={name} />,
+      cell: ({ job }) =>
+        name.startsWith("tag.") ? (
+          <Value json={job.tagsJson} name={name} />
+        ) : (
+          (ifHidden(job, "payload") ?? <Value json={job.payloadJson} name={name} />)
+        ),
     };
   return [{ ...idWithQueue, width: "122px" }, ...names.map(named)];
 }

@@ -231,7 +231,7 @@ function JobPreview({ row: { job }, onClose }: { row: ListedJob; onClose(): void
         <StateMark state={stateName(job.state)} chip /> {job.queue}
       </p>
       <p className="muted">{summaryText(job, now)}</p>
-      <JsonView text={job.payloadJson} name={`${job.id}-payload`} />
+      <JsonView text={job.payloadJson} name={`${job.id}-payload`} isHidden={job.hiddenFields.includes("payload")} />
     </Dialog>
   );
 }

@@ -40,7 +40,8 @@ export function currentRows({ loaded, latest, polled, states }: Sources): Listed
       live.queue === searched.queue &&
       live.holds[0]?.id === searched.holds[0]?.id;
     const isOtherState = states.length > 0 && !states.includes(stateName(live.state));
-    const { payloadJson } = live.payloadOmitted ? searched : live;
-    return { job: { ...live, payloadJson, why: isSame ? searched.why : undefined }, gone: isMissing || isOtherState };
+    const { payloadJson, hiddenFields } = live.payloadOmitted ? searched : live;
+    const job = { ...live, payloadJson, hiddenFields, why: isSame ? searched.why : undefined };
+    return { job, gone: isMissing || isOtherState };
   });
 }

@@ -5,6 +5,7 @@ import { useNow } from "../../api/server-status.js";
 import { Ago } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { RelatedJob } from "../../components/related-job.js";
+import { ifHidden } from "../../words/hidden.js";
 import { count, duration } from "../../words/numbers.js";
 import { isFinished } from "../../words/states.js";
 import { deadlineOf, kindOf, statusOf, waitText } from "../../words/steps.js";
@@ -64,12 +65,16 @@ export function UnreadSignals({ job, signals }: { job: Job; signals: readonly Un
           {count(signals.length, "unread signal")}:{" "}
           {[...new Set(signals.map(({ name }) => name))].slice(0, rowsMax).join(", ")}
         </summary>
-        {signals.map(({ name, valueJson, valueOmitted, sentAt, late }, i) => (
+        {signals.map(({ name, valueJson, valueOmitted, sentAt, late, hiddenFields }, i) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: signals have no ID, and these lines have no state
           <p key={i} className="muted">
             <b>{name}</b>, sent <Ago since={msOf(sentAt)} />
             {late && ", after its wait had timed out"}:{" "}
-            {valueOmitted ? "a large value" : <code>{payloadText(valueJson)}</code>}
+            {valueOmitted ? (
+              "a large value"
+            ) : (
+              <code>{ifHidden({ hiddenFields }, "value") ?? payloadText(valueJson)}</code>
+            )}
           </p>
         ))}
       </details>

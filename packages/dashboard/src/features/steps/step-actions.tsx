@@ -3,6 +3,7 @@ import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { type StepRecord, StepService, type UnreadSignal } from "@corvo/gen/corvo/v1/step_pb.js";
 import { useState } from "react";
 import { decide } from "../../api/job-calls.js";
+import { useSession } from "../../api/session.js";
 import { deleteSignals, signal } from "../../api/step-calls.js";
 import { useAct, useActOnce } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
@@ -91,7 +92,8 @@ export function SignalDialog({ jobId, wait, onClose }: JobDialogProps & { wait?:
   const onceFor = answered?.signals.includes(name)
     ? `ui-${jobId}-${answered.createdVersion}-${msOf(answered.startedAt)}`
     : undefined;
-  const call = { ...signal(jobId, name, value), onceFor };
+  const { readsData } = useSession();
+  const call = { ...signal(jobId, name, readsData ? value : ""), onceFor };
   const done = ({ step }: { step: string }): string =>
     step === "" ? "Signal stored until the job waits for it" : `Signal delivered to the step “${step}”`;
   return (
@@ -105,7 +107,11 @@ export function SignalDialog({ jobId, wait, onClose }: JobDialogProps & { wait?:
     >
       <p className="muted">If no step is waiting for this signal yet, Corvo keeps it until a step does.</p>
       <TextField label="Name" value={name} onText={setName} maxLength={255} spellCheck={false} />
-      <JsonField label="Value (JSON)" rows={4} value={value} fault={fault} onText={setValue} />
+      {readsData ? (
+        <JsonField label="Value (JSON)" rows={4} value={value} fault={fault} onText={setValue} />
+      ) : (
+        <p className="muted">Its value is true. To send another value, you need the permission data:read.</p>
+      )}
     </Dialog>
   );
 }

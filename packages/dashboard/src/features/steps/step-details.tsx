@@ -71,10 +71,10 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
       </div>
       {Object.entries(documents).map(
         ([title, text]) =>
-          text && (
+          (text || (step ?? iteration)?.hiddenFields.includes(title.toLowerCase())) && (
             <div key={title} className="step-document">
               <h3>{title}</h3>
-              <JsonView text={text} name={`${jobId}-${title.toLowerCase()}`} />
+              <JsonView text={text ?? ""} isHidden={!text} name={`${jobId}-${title.toLowerCase()}`} />
             </div>
           ),
       )}

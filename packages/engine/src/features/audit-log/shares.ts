@@ -1,6 +1,9 @@
 // Decides which row a full audit log drops, so that no caller can push out the rows of callers who have fewer.
 
-/** All custom roles count as one, because callers can create any number of them. */
+/**
+ * All other roles count as one, because callers can create any number of them. That includes `on-call`, which old logs
+ * can have as a custom role.
+ */
 export const builtInRoles = new Set(["readonly", "worker", "app", "operator", "admin"]);
 
 /** The rows of all namespaces, of one namespace, of one role in it, or of one principal with that role. */

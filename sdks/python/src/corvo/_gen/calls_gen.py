@@ -411,10 +411,10 @@ class AccessBase(Calls):
             key: The secret key, as 16 to 255 printable ASCII characters. Omit it to let the server generate
                 a key. If you pass an existing key, the request updates that key.
             namespace: The namespace that the key belongs to. The default is your own namespace.
-            role: The key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the
-                name of a custom role. An unknown role grants no permissions until you create it. The server's
-                first enabled key must be an `admin` key for all queues in the `default` namespace that never
-                expires, so that you can create more keys with it.
+            role: The key's main role: `readonly` (the default), `worker`, `app`, `on-call`, `operator`,
+                `admin`, or a custom role. An unknown role grants no permissions until you create it. The
+                server's first enabled key must be an `admin` key for all queues in the `default` namespace that
+                never expires, so that you can create more keys with it.
             queue_scope: Limits the key to the queues that match these comma-separated patterns. A `*`
                 matches any text, as in `emails.*,reports`. By default the key may access all queues. The maximum
                 length is 4,096 characters.
@@ -2691,10 +2691,10 @@ class SyncAccessBase(SyncCalls):
             key: The secret key, as 16 to 255 printable ASCII characters. Omit it to let the server generate
                 a key. If you pass an existing key, the request updates that key.
             namespace: The namespace that the key belongs to. The default is your own namespace.
-            role: The key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the
-                name of a custom role. An unknown role grants no permissions until you create it. The server's
-                first enabled key must be an `admin` key for all queues in the `default` namespace that never
-                expires, so that you can create more keys with it.
+            role: The key's main role: `readonly` (the default), `worker`, `app`, `on-call`, `operator`,
+                `admin`, or a custom role. An unknown role grants no permissions until you create it. The
+                server's first enabled key must be an `admin` key for all queues in the `default` namespace that
+                never expires, so that you can create more keys with it.
             queue_scope: Limits the key to the queues that match these comma-separated patterns. A `*`
                 matches any text, as in `emails.*,reports`. By default the key may access all queues. The maximum
                 length is 4,096 characters.

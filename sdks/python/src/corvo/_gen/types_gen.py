@@ -1252,6 +1252,8 @@ class IterationInfo[Result = Any]:
         provider: The name of the company or service that provides the model.
         cost_usd: The cost of this iteration in US dollars.
         at: When the worker acknowledged the iteration.
+        hidden_fields: The fields that are left out because you lack the permission `data:read`, such as
+            `result`.
     """
 
     id: int
@@ -1270,6 +1272,7 @@ class IterationInfo[Result = Any]:
     provider: str | None
     cost_usd: float
     at: datetime | None
+    hidden_fields: list[str]
 
     @property
     def checkpoint(self) -> Any:
@@ -1296,6 +1299,7 @@ def decode_iteration_info(message: agent_pb2.Iteration) -> IterationInfo:
         provider=message.provider or None,
         cost_usd=message.cost_usd,
         at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
+        hidden_fields=[item for item in message.hidden_fields],
     )
 
 
@@ -1436,11 +1440,12 @@ class Capability:
     """Tells you whether you may call one API method.
 
     Attributes:
-        method: The full name of the RPC method, for example `/corvo.v1.JobService/CancelJob`.
+        method: The full name of the RPC method, for example `/corvo.v1.JobService/CancelJob`. It is empty in
+            the entry for `data:read`, the permission to read payloads, results and other data of jobs.
         rest: The method's REST endpoint, for example `POST /api/v1/jobs/{job_id}/cancel`. It is empty if the
             method has no REST endpoint.
         permission: The permission that a custom role needs in order to call the method, for example
-            `jobs:cancel`.
+            `jobs:cancel`. It is `data:read` if the method needs that too, and you lack it.
         allowed: True if you may call the method.
     """
 
@@ -1468,7 +1473,7 @@ class KeyInfo:
             be recovered from its hash.
         name: A human-readable name for the key. The audit log records the key's actions under this name.
         namespace: The namespace that the key belongs to.
-        role: The key's main role: `readonly`, `worker`, `app`, `operator`, `admin`, or the name of a custom
+        role: The key's main role: `readonly`, `worker`, `app`, `on-call`, `operator`, `admin`, or a custom
             role.
         queue_scope: Comma-separated patterns for the queues that the key may access. It is empty if the key
             may access all queues.
@@ -1542,6 +1547,8 @@ class Role:
         updated_at: When the role was last changed.
         locked: True if you can manage other roles but not this role, because keys or groups in other
             namespaces use it. Only an admin of the `default` namespace can change or delete such a role.
+        hide_data: True if the role takes the permission `data:read` from its keys and users, unless another
+            of their roles grants it.
     """
 
     name: str
@@ -1549,6 +1556,7 @@ class Role:
     created_at: datetime | None
     updated_at: datetime | None
     locked: bool
+    hide_data: bool
 
 
 def decode_role(message: auth_pb2.Role) -> Role:
@@ -1558,6 +1566,7 @@ def decode_role(message: auth_pb2.Role) -> Role:
         created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
         updated_at=message.updated_at.ToDatetime(UTC) if message.HasField("updated_at") else None,
         locked=message.locked,
+        hide_data=message.hide_data,
     )
 
 
@@ -1891,6 +1900,8 @@ class JobInfo[Result = Any]:
         stable_key: The key that the job's handler can send to other systems as an idempotency key. It is the
             job's ID, unless Corvo has created or imported the job. If Corvo creates the job again after a
             restore, it has a new ID but the same key.
+        hidden_fields: The fields that are left out because you lack the permission `data:read`, such as
+            `payload`.
     """
 
     id: str
@@ -1955,6 +1966,7 @@ class JobInfo[Result = Any]:
     undoing: Undoing | None
     retried_as: str | None
     stable_key: str | None
+    hidden_fields: list[str]
 
     @property
     def payload(self) -> Any:
@@ -2047,6 +2059,7 @@ def decode_job_info(message: job_pb2.Job) -> JobInfo:
         undoing=decode_undoing(message.undoing) if message.HasField("undoing") else None,
         retried_as=message.retried_as or None,
         stable_key=message.stable_key or None,
+        hidden_fields=[item for item in message.hidden_fields],
     )
 
 
@@ -2653,6 +2666,8 @@ class BatchInfo:
         callback_job_id: The ID of the callback job, once it has been enqueued.
         created_at: When the batch was created.
         completed_at: When the batch's last job finished.
+        hidden_fields: The fields that are left out because you lack the permission `data:read`, such as
+            `callback_payload`.
     """
 
     id: str
@@ -2668,6 +2683,7 @@ class BatchInfo:
     callback_job_id: str | None
     created_at: datetime | None
     completed_at: datetime | None
+    hidden_fields: list[str]
 
     @property
     def callback_payload(self) -> Any:
@@ -2693,6 +2709,7 @@ def decode_batch_info(message: batch_pb2.Batch) -> BatchInfo:
         callback_job_id=message.callback_job_id or None,
         created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
         completed_at=message.completed_at.ToDatetime(UTC) if message.HasField("completed_at") else None,
+        hidden_fields=[item for item in message.hidden_fields],
     )
 
 
@@ -2865,6 +2882,8 @@ class FoundJob:
         undo_count: How many undos the workflow has.
         undone_count: How many of those undos have completed or were skipped. A finished job has rolled back
             if this is not 0 and equals `undo_count`.
+        hidden_fields: The fields that are left out because you lack the permission `data:read`, such as
+            `payload`.
     """
 
     id: str
@@ -2898,6 +2917,7 @@ class FoundJob:
     awaited: AwaitedStep | None
     undo_count: int
     undone_count: int
+    hidden_fields: list[str]
 
     @property
     def payload(self) -> Any:
@@ -2945,6 +2965,7 @@ def decode_found_job(message: search_pb2.JobSummary) -> FoundJob:
         awaited=decode_awaited_step(message.awaited) if message.HasField("awaited") else None,
         undo_count=message.undo_count,
         undone_count=message.undone_count,
+        hidden_fields=[item for item in message.hidden_fields],
     )
 
 
@@ -4116,6 +4137,8 @@ class ScheduleInfo:
         last_run_at: When the schedule last created a job, including manual runs.
         recent_outcomes: How the schedule's last five finished jobs ended, newest first: `completed`, `dead`
             or `cancelled`. A job that you have retried appears once for each time that it finished.
+        hidden_fields: The fields that are left out because you lack the permission `data:read`, such as
+            `job.payload`.
     """
 
     name: str
@@ -4142,6 +4165,7 @@ class ScheduleInfo:
     set: str | None
     last_run_at: datetime | None
     recent_outcomes: list[str]
+    hidden_fields: list[str]
 
     @property
     def payload(self) -> Any:
@@ -4176,6 +4200,7 @@ def decode_schedule_info(message: schedule_pb2.Schedule) -> ScheduleInfo:
         set=message.set or None,
         last_run_at=message.last_run_at.ToDatetime(UTC) if message.HasField("last_run_at") else None,
         recent_outcomes=[item for item in message.recent_outcomes],
+        hidden_fields=[item for item in message.hidden_fields],
     )
 
 
