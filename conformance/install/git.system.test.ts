@@ -46,7 +46,10 @@ async function firstLineOf([program, ...args]: string[], cwd: string, more: obje
   return line;
 }
 
-test("npm installs a server that serves, and an SDK that runs the README's program", { timeout: 900_000 }, async () => {
+// npm builds the whole project again, which takes minutes.
+const building = { timeout: 900_000, tags: ["proof"] };
+
+test("npm installs a server that serves, and an SDK that runs the README's program", building, async () => {
   const project = temporaryDirectory();
   await shell(`npm init -y; ${withNpm}`, project);
   const dev = ["npx", "--no", "--", "corvo", "dev", "--bind", "127.0.0.1:0", "-o", "json", "--data-dir", "data"];

@@ -6,6 +6,7 @@ import { connect, Worker } from "@corvo/sdk";
 import { build } from "esbuild";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { serveInRealTime, temporaryDirectory } from "../../server/test/harness.js";
+import { scaled } from "../../tools/scale.js";
 import { installCorvo } from "../corvo-command.js";
 import { root, run } from "../deploy/programs.js";
 import { npmInstall, npmTool } from "./npm-tools.js";
@@ -136,7 +137,7 @@ describe("beside the oldest peers, and the previous major versions of our depend
 
 const newestNest: string = readJson(`${root}examples/nestjs/package.json`).dependencies["@nestjs/core"];
 
-describe.each([...oldestNest, newestNest])("NestJS %s", (nest) => {
+describe.each([...scaled(oldestNest.slice(0, 1), oldestNest), newestNest])("NestJS %s", (nest) => {
   const { execute, succeed, compile } = project([
     ...["common", "core", "testing"].map((name) => `@nestjs/${name}@${nest}`),
     "reflect-metadata@0.1.14",
@@ -179,7 +180,7 @@ describe.each([...oldestNest, newestNest])("NestJS %s", (nest) => {
   });
 });
 
-describe.each(["6.0.0", "7.0.0"])("the AI SDK %s", (ai) => {
+describe.each(scaled(["7.0.0"], ["6.0.0", "7.0.0"]))("the AI SDK %s", (ai) => {
   const { succeed, compile } = project([`ai@${ai}`, "zod@4.7.4", nodeTypes]);
 
   test("runs a durable agent, whose results keep their types", async () => {

@@ -101,14 +101,16 @@ test("the built package runs the README's first program in an empty environment"
 }, 600_000);
 
 // The other tests use the versions in requirements.txt, which has protobuf 7.
-test.each([
+const olderPackages: [string, string[]][] = [
   ["its oldest dependencies", oldestDependencies().map((one) => one.join("=="))],
   [
     "protobuf 5 and OpenTelemetry",
     ["protobuf==5.29.6", "googleapis-common-protos==1.75.0", "opentelemetry-proto==1.32.1"],
   ],
   ["protobuf 6", ["protobuf==6.33.6"]],
-])(
+];
+
+test.each(scaled(olderPackages.slice(0, 1), olderPackages))(
   "the wheel runs jobs beside %s",
   async (_, packages) => {
     const place = mkdtempSync(join(tmpdir(), "corvo-wheel-"));

@@ -28,9 +28,6 @@ const drivers = new Map<string, Driver>();
 const withEach = (run: (driver: Driver, name: string) => Promise<void>) =>
   Promise.all(Array.from(drivers, ([name, driver]) => run(driver, name)));
 
-/** Only a proof sends the full amount through the proxies. Half of it is still more than nginx allows on one connection. */
-const sizeFor = (name: string, full: number) => (name.endsWith(".direct") ? full : scaled(full / 2, full));
-
 const countsOf = async (queue: string) => (await first.rest.get(`queues/${queue}`)).json;
 
 describe.runIf(available("Maven and a JDK", await works("mvn", "--version")))("each gRPC library", () => {
@@ -62,17 +59,17 @@ describe.runIf(available("Maven and a JDK", await works("mvn", "--version")))("e
     await Promise.all(built);
   }, 900_000);
 
-  test("sends 20,000 frames on one stream", { timeout: 900_000 }, async () => {
+  test("sends thousands of frames on one stream", { timeout: 900_000 }, async () => {
     await withEach(async (driver, name) => {
-      const frames = sizeFor(name, 20_000);
+      const frames = scaled(2500, 20_000);
       expect(await driver("stream", `${name}.stream`, frames), name).toEqual({ result: `${frames / 20}`, retries: 0 });
       expect(await countsOf(`${name}.stream`), name).toMatchObject({ pending: frames / 20 });
     });
   });
 
-  test("makes 3,000 single calls", { timeout: 900_000 }, async () => {
+  test("makes more single calls than nginx allows on one connection", { timeout: 900_000 }, async () => {
     await withEach(async (driver, name) => {
-      const jobs = sizeFor(name, 1000);
+      const jobs = scaled(400, 1000);
       const last = await driver("enqueue", name, jobs);
       expect(await driver("work", name, jobs), name).toEqual({ result: last.result, retries: 0 });
       expect(await countsOf(name), name).toMatchObject({ pending: 0, completed: jobs });

@@ -10,6 +10,9 @@ import { EngineRun, runOnCluster } from "./run.js";
 
 /** Any change of the engine gives a seed another run, so the tests go on with further seeds until they have their case. */
 const seedsMax = 100;
+/** These seeds have the rare cases, so they are tried first. */
+const richSeeds = [1, 2, 3, 4, 7, 21, 25, 42];
+const allSeeds = [...new Set([...richSeeds, ...Array.from({ length: seedsMax }, (_, i) => i + 1)])];
 const situations = [
   ...["run completed", "run discarded", "run exhausted", "run cancelled", "sleep completed", "group completed"],
   ...["wait completed", "wait timed_out", "question completed", "question rejected", "patch completed"],
@@ -30,7 +33,7 @@ test("steps keep their promises", async () => {
   await forEachSeed([1, 2, 3, 4, 954556], 0.6, play);
   if (requestedSeed !== undefined) return;
   const missing = () => situations.filter((situation) => !covered.has(situation));
-  for (let seed = 5; seed <= seedsMax && missing().length > 0; seed++) await withSeed(seed, play);
+  for (const seed of allSeeds.slice(4)) if (missing().length > 0) await withSeed(seed, play);
   expect(missing()).toEqual([]);
 });
 
@@ -45,10 +48,12 @@ test("steps keep their promises on a cluster that breaks", async () => {
 
 test.each(Object.entries(stepBugs))("finds %s", async (_name, { finding, distort }) => {
   let report = "";
-  for (let seed = 1; seed <= seedsMax && !finding.test(report); seed++)
+  for (const seed of allSeeds) {
+    if (finding.test(report)) break;
     report = await new EngineRun(seed, distort).run().then(
       () => "",
       ({ message }: Error) => message,
     );
+  }
   expect(report).toMatch(finding);
 });
