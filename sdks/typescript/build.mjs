@@ -69,6 +69,8 @@ function withoutOptions(base64) {
       part.options = undefined;
   }
   for (const message of file.messageType) [message.reservedName, message.reservedRange] = [[], []];
+  // Nothing uses the definitions of those options any more, but the other files still import theirs.
+  if (file.name === "corvo/options/v1/options.proto") [file.messageType, file.enumType, file.extension] = [[], [], []];
   file.options = undefined; // These name the packages of other languages.
   return Buffer.from(toBinary(FileDescriptorProtoSchema, file)).toString("latin1");
 }
