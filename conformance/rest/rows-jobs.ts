@@ -161,7 +161,7 @@ export const jobRows: readonly Row[] = [
           const queue = world.queue();
           return { queue, id: await world.rest.add(queue, { unique_key: "k" }) };
         },
-        body: { queue: "{queue}", unique_key: "k", delay: "1h" },
+        body: { queue: "{queue}", unique_key: "k", delay_ms: 60_000 },
         status: 200,
         answers: { job_id: "{id}", queue: "{queue}", state: "scheduled" },
         ours: "new",

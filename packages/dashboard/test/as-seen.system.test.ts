@@ -97,10 +97,11 @@ it("changes only what was edited, once, and not after a colleague's change", asy
   await expectAccessible(first);
   await loseResponses(first, "ChangeJob");
   await submit(first);
-  await first.getByText("You can try again").waitFor();
+  expect(await message(first)).toContain("You can try again");
   await first.unrouteAll();
   await submit(first);
-  await first.getByText("Job changed").waitFor();
+  await first.getByRole("dialog").waitFor({ state: "detached" });
+  await first.reload();
 
   await second.getByLabel("Run at").fill("");
   await submit(second);

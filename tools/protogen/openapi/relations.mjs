@@ -218,11 +218,11 @@ export const relations = {
     implies(given("unique_key"), given("queue")),
     implies(given("queue"), given("unique_key")),
     oneOf({
-      ...every("scheduled_at delay_ms delay", { not: { type: "null" } }),
+      ...every("scheduled_at delay_ms", { not: { type: "null" } }),
       priority: { not: noText },
       payload: {},
     }),
-    whenGiven("scheduled_at", { properties: every("delay_ms delay", { type: "null" }) }),
+    whenGiven("scheduled_at", { properties: { delay_ms: { type: "null" } } }),
   ],
   RetryJobRequest: [
     whenGiven("from_step", { properties: { as_new: { const: true } }, required: ["as_new"] }),

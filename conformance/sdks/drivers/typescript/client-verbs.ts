@@ -79,7 +79,7 @@ async function invoke(client: CorvoClient, { name, args, options }: Args) {
   const target: Args = group ? (client as Args)[group] : client;
   const positional: Args[] = args.length > 2 ? args.slice(0, 1) : args;
   const named = Object.fromEntries(args.slice(positional.length).map((one: Args) => [one.name, one.value]));
-  const value = await target[method](...positional.map((one) => one.value), { ...named, ...options });
+  const value = await target[method](...positional.map((one) => one.value), { ...named, ...withDates(options ?? {}) });
   if (!value?.[Symbol.asyncIterator]) return { value };
   const items: unknown[] = [];
   for await (const item of value) items.push(item);
@@ -166,6 +166,6 @@ export const clientVerbs: Record<string, (args: Args) => unknown> = {
 function withDates(filter: object): object {
   const entries = Object.entries(filter);
   return Object.fromEntries(
-    entries.map(([name, value]) => [name, /(After|Before)$/.test(name) ? new Date(value) : value]),
+    entries.map(([name, value]) => [name, /(After|Before|At)$/.test(name) ? new Date(value) : value]),
   );
 }
