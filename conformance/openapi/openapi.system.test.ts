@@ -39,6 +39,7 @@ const overridesByRoute: Record<string, Fields> = {
   "/api/v1/jobs/{job_id}/children": { cursor: "" },
   "/api/v1/namespaces": { shard: 0 },
   "/api/v1/jobs/bulk": { seen: [] }, // No schema can say that these jobs must also be in `job_ids`.
+  "/api/v1/stats": { run_times: false }, // No schema can say that one parameter of a URL needs another.
   "/api/v1/admin/undelete": { copies: [] }, // Only `corvo undelete` can make a copy of a job.
   // Each of these requests gets a new running job. Other values would name somebody else's lease.
   "/api/v1/jobs/{job_id}/commit": { fence: 0, worker_id: "", attempt: 0 },

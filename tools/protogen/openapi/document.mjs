@@ -175,7 +175,7 @@ function failures(binding, takesRequestId, named) {
   const namesSomething = binding.segments.some((s) => typeof s !== "string") || named.some((f) => f.name === "name");
   // A new job can name a batch that does not exist.
   const addsJobs = /^Enqueue(Batch)?Request$/.test(method.input.name);
-  const findsJob = method.input.name === "FindJobRequest";
+  const findsJob = /^(Find|Change)JobRequest$/.test(method.input.name);
   if ((namesSomething || addsJobs || findsJob) && !rules.refusedWith400) all[404] = ref("NotFound");
   const fenced = method.input.fields.some((f) => f.name === "fence");
   const waits = method.input.fields.some((f) => f.name === "min_index");

@@ -780,7 +780,7 @@ export interface ChangeJobPriorityResponse {
 export interface ChangeJobResponse {
   job_id: string;
   queue: string;
-  state: string;
+  state?: string;
 }
 
 export interface DeleteJobResponse {
