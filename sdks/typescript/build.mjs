@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
-import { FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
+import { FieldDescriptorProto_Label, FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
 import { build } from "esbuild";
 
 const dist = fileURLToPath(new URL("dist", import.meta.url));
@@ -69,6 +69,12 @@ function withoutOptions(base64) {
       part.options = undefined;
   }
   for (const message of file.messageType) [message.reservedName, message.reservedRange] = [[], []];
+  // A field is optional by default, and nobody sees the name of the oneof that the keyword `optional` declares.
+  for (const { field: fields, oneofDecl } of file.messageType)
+    for (const field of fields) {
+      if (field.label === FieldDescriptorProto_Label.OPTIONAL) delete field.label;
+      if (field.proto3Optional) delete oneofDecl[field.oneofIndex].name;
+    }
   // Nothing uses the definitions of those options any more, but the other files still import theirs.
   if (file.name === "corvo/options/v1/options.proto") [file.messageType, file.enumType, file.extension] = [[], [], []];
   file.options = undefined; // These name the packages of other languages.
