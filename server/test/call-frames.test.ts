@@ -102,7 +102,7 @@ describe("on one node", () => {
 
   const shortMethods = accesses.map(({ method }) => method as DescMethodUnary).filter((one) => getOption(one, short));
 
-  test.each(["readonly", "worker", "app", "operator", "admin", "nothing"])(
+  test.each(["readonly", "worker", "app", "on-call", "operator", "admin", "nothing"])(
     "a key with the role %s gets what it gets alone from every short method",
     async (role) => {
       await auth.call(

@@ -17,7 +17,7 @@ it("someone on call finds and retries a failed job, and is told that its data is
   await page.keyboard.press("Enter");
   await page.getByRole("row").filter({ hasText: "The scanner has timed out" }).getByRole("link").first().click();
 
-  await page.getByText("Hidden. You lack the permission data:read.").waitFor();
+  await page.getByText("Hidden. You lack the permission data:read.", { exact: true }).waitFor();
   await page.getByText("Last reported progress (hidden)").waitFor();
   expect(await page.content()).not.toContain(data.text);
   await page.getByRole("tab", { name: "Result" }).click();
