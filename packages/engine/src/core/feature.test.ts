@@ -7,7 +7,7 @@ test("the registry rejects a flag, a parking counter and a feature that do not f
     expect(() => new Registry([{ jobFlags: [flag] }])).toThrow("job flag");
   for (const counter of [parkingCounter(30, 2), parkingCounter(32, 1), parkingCounter(0, 33)])
     expect(() => new Registry([{ parkingCounters: [counter] }])).toThrow("parking bits");
-  expect(() => new Registry(Array(33).fill({}))).toThrow("32 features");
+  expect(() => new Registry(Array(32).fill({ jobOptions: [] }))).toThrow("31 features");
 });
 
 test("a job's row stores the highest flag and parking bit that the registry accepts", () => {

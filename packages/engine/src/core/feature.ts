@@ -201,13 +201,16 @@ export class Registry {
   private readonly featuresByOption = new Int32Array(256);
 
   constructor(features: readonly Feature[]) {
-    ensure(features.length <= 32, "the masks of hooks have room for only 32 features");
+    const withOptions = features.filter((feature) => feature.jobOptions !== undefined);
+    ensure(withOptions.length <= bitsMax, `the masks of hooks have room for only ${bitsMax} features with job options`);
     const taken = new Set([`job flag ${Math.log2(resumesAttempt)}`]); // The queues use this flag themselves.
     const claim = (what: string): void => {
       ensure(!taken.has(what), `two features use ${what}`);
       taken.add(what);
     };
-    for (const [position, feature] of features.entries()) {
+    for (const feature of features) {
+      // The features without options share the last bit, which only the mask `always` selects.
+      const position = feature.jobOptions === undefined ? bitsMax : withOptions.indexOf(feature);
       for (const { verb, run } of feature.commands ?? []) {
         claim(`verb ${verb}`);
         this.commands[verb] = run;
