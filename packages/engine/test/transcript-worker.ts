@@ -60,6 +60,7 @@ export function workerLine(
     jobDefaults: list(args.get("defaults")).map((word) => requestOf(fields(`:${word}`), names)),
     workerId: args.get("worker"),
     hostname: args.get("host"),
+    canDecode: args.has("codec"),
     leaseDuration: Number(args.get("lease") ?? 0),
   };
   const fence = Number(args.get("fence") ?? 0);

@@ -7,6 +7,7 @@ export * from "./bulk.js";
 export * from "./clock.js";
 export * from "./condition-waits.js";
 export * from "./duration.js";
+export * from "./encoded-values.js";
 export * from "./entry.js";
 export * from "./error-cause.js";
 export * from "./error-cause-of-level-1.js";

@@ -4,6 +4,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { JobState } from "@corvo/engine";
 import { CompareErrorGroupResponseSchema } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { isEncoded } from "@corvo/protocol";
 import { causeSqlFor } from "./error-columns.js";
 import { type PayloadLocation, type PayloadReader, payloadColumns, textOf } from "./payloads.js";
 import { priorityName } from "./priorities.js";
@@ -42,7 +43,7 @@ export function compareGroup(
     for (const [job, read] of payloads.each(jobs, jobsMax)) {
       checkTime();
       const payload = read();
-      if (typeof payload !== "string") yield { ...job, payload: textOf(payload) };
+      if (typeof payload !== "string") yield { ...job, payload: isEncoded(payload) ? "{}" : textOf(payload) };
     }
   }
   // The ID of a group does not prove its queue: a worker can choose an error that gives any ID.

@@ -62,6 +62,8 @@ export interface PayloadTest {
   conditions: Condition[];
   /** Terms of the text index that every matching job has, the most selective first. */
   terms: string[];
+  /** True if a job can also match by its tags, so that one with an encoded payload is tested as if that were empty. */
+  searchesTags?: boolean;
 }
 
 /** How a filter is executed. */

@@ -16,13 +16,15 @@ export function allWordsTest(text: string): PayloadTest | undefined {
   return {
     conditions: [...Array.from(compounds, contains), jsonHasWords(["j.payload", "j.tags"], words)],
     terms: words.map(termOfWord),
+    searchesTags: true,
   };
 }
 
 /** Matches the jobs that have a text anywhere in their payload or tags, and all jobs of the queues `named`. */
 export function anywhereTest(text: string, named: readonly number[]): PayloadTest {
   const { sql, values } = contains(text);
-  return { conditions: [{ sql: `j.queue IN (${named.join(", ")}) OR ${sql}`, values }], terms: termsOfPart(text) };
+  const conditions = [{ sql: `j.queue IN (${named.join(", ")}) OR ${sql}`, values }];
+  return { conditions, terms: termsOfPart(text), searchesTags: true };
 }
 
 function contains(text: string): Condition {

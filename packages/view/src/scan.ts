@@ -1,5 +1,6 @@
 // Walks through the rows that a plan selects, in the order of a search, and tests their payloads.
 
+import { isEncoded } from "@corvo/protocol";
 import type { Plan } from "./filter.js";
 import type { Condition } from "./jq.js";
 import type { Payload, PayloadReader } from "./payloads.js";
@@ -27,6 +28,8 @@ export class Scanner {
     private readonly payloads: PayloadReader,
     /** Is called for a job that counts as not matching, because the scan needs its payload and cannot read it. */
     private readonly onDamaged: (job: Candidate) => void,
+    /** Is called for a job that counts as not matching, because the scan needs its payload and that is encoded. */
+    private readonly onEncoded: () => void,
   ) {}
 
   /**
@@ -51,7 +54,11 @@ export class Scanner {
     for (const [job, read] of this.payloads.each(candidates)) {
       const payload = job.isProgress ? "gone" : read();
       if (payload === "damaged") this.onDamaged(job);
-      const match = typeof payload === "string" ? undefined : test.get(values, { payload, seq: job.seq });
+      const isHidden = typeof payload !== "string" && isEncoded(payload);
+      const isSkipped = isHidden && conditions.length > 0 && !plan.test.searchesTags;
+      if (isSkipped) this.onEncoded();
+      const row = { payload: isHidden ? "{}" : payload, seq: job.seq };
+      const match = typeof payload === "string" || isSkipped ? undefined : test.get(values, row);
       yield { job, match: match as unknown[] | undefined, payload: () => payload };
     }
   }

@@ -69,6 +69,8 @@ export class Searcher {
   private readonly damaged = new Set<string>();
   private untimedRows = 0;
   private names = new Map<number, string>();
+  /** Whether the running query has left out a job because its payload is encoded. */
+  private skippedEncoded = false;
 
   constructor(
     private readonly db: Db,
@@ -77,9 +79,10 @@ export class Searcher {
     /** Returns true if the query must stop as if its time were up. */
     private readonly isCancelled = (): boolean => false,
   ) {
-    this.scanner = new Scanner(db, payloads, ({ created, seq }) => {
+    const onDamaged = ({ created, seq }: Visited["job"]): void => {
       if (this.damaged.size < damagedJobsMax) this.damaged.add(formatJobId(created, seq));
-    });
+    };
+    this.scanner = new Scanner(db, payloads, onDamaged, () => (this.skippedEncoded = true));
     db.function("in_time", { deterministic: false, directOnly: true }, () => {
       if (this.untimedRows-- <= 0) this.checkTime();
       return 1;
@@ -115,6 +118,7 @@ export class Searcher {
         create(SearchJobsResponseSchema, {
           jobs: page.jobs,
           damagedJobIds,
+          skippedEncoded: this.skippedEncoded,
           total: BigInt(total.count),
           totalAtLeast: total.atLeast || this.damaged.size > 0,
           hasMore: end !== undefined,
@@ -244,6 +248,7 @@ export class Searcher {
       return {
         ...selectionOf(index, rows, max, this.names),
         damagedJobIds: [...this.damaged],
+        skippedEncoded: this.skippedEncoded,
         continuesBefore: end?.isEarly ? end.last.seq : undefined,
       };
     });
@@ -294,6 +299,7 @@ export class Searcher {
   private reading<T>(deadlineMs: number, run: (index: number) => T): T {
     this.untilMs = deadlineMs;
     this.damaged.clear();
+    this.skippedEncoded = false;
     this.untimedRows = 0;
     this.db.exec("BEGIN");
     try {

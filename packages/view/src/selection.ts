@@ -14,6 +14,8 @@ export interface Selection {
   cut: boolean;
   /** The jobs that the filter could not test, because their payloads are damaged. */
   damagedJobIds?: string[];
+  /** Whether the filter could not test some jobs, because their payloads are encoded. */
+  skippedEncoded?: boolean;
   /** If the search has stopped early, it continues with the jobs before this sequence. */
   continuesBefore?: number;
 }
@@ -73,6 +75,7 @@ export function joinedSelection(parts: readonly Selection[]): Selection {
   return {
     ...all,
     damagedJobIds,
+    skippedEncoded: parts.some((part) => part.skippedEncoded),
     index: parts[0].index,
     groups: largestFirst(groups.values()),
     cut: parts.some(({ cut }) => cut),

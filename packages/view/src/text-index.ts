@@ -2,6 +2,7 @@
 // terms of each job's payload and tags (see `words.ts`). It only rules jobs out: a search still reads the payloads of
 // the others.
 
+import { isEncoded } from "@corvo/protocol";
 import type BetterSqlite3 from "better-sqlite3";
 import { unescaped } from "./json-text.js";
 import { type PayloadLocation, type PayloadReader, payloadColumns, textOf } from "./payloads.js";
@@ -90,7 +91,8 @@ export class TextIndex {
         if (this.hasTerms.get(seq) === undefined) this.dropUnindexed.run(seq);
         else this.jobDeleted(seq);
         if (payload === undefined) continue;
-        this.addTerms.run(seq, termsOfText(`${unescaped(textOf(payload))} ${unescaped(tags ?? "")}`).join(" "));
+        const text = isEncoded(payload) ? "" : unescaped(textOf(payload));
+        this.addTerms.run(seq, termsOfText(`${text} ${unescaped(tags ?? "")}`).join(" "));
         if ((bytes += payload.length) >= stepBytesMax) return;
       }
     })();

@@ -11,6 +11,7 @@ const bytesOf = { id: 64, chain: 192, sequenceJob: 256 };
 const onExitStep = -1;
 
 const jobFields = new Set([
+  ...["encoded_payload", "encoded_checkpoint"],
   ...["id", "state", "queue", "payload", "tags", "checkpoint", "priority", "unique_key", "idempotency_key"],
   ...["attempt", "max_retries", "retry_backoff", "retry_base_delay_ms", "retry_max_delay_ms", "agent"],
   ...copiedOptions.map(({ name }) => name),

@@ -5,7 +5,7 @@ import { fromJson, type JsonValue, type MessageInitShape } from "@bufbuild/proto
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { copiedOptions } from "@corvo/engine";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { isJobIdText, jobOptionsFromJson, limits, withProtoFlow } from "@corvo/protocol";
+import { encodedMark, encodedName, isJobIdText, jobOptionsFromJson, limits, withProtoFlow } from "@corvo/protocol";
 import type { SizeLimits } from "../rpc/size-limits.js";
 import type { FileValue, JsonFields } from "./import-file.js";
 import type { FileJob, ImportPlan } from "./import-plan.js";
@@ -61,12 +61,18 @@ export class ImportRequests {
     // In a hand-written file, an ID such as "1" may mean different jobs in different files.
     const originalId = isJobIdText(fields.string("id")) ? fields.string("id").trim() : "";
     const ownKey = job.isFinished ? "" : fields.string("idempotency_key");
+    const encoded = (name: string, bytesMax: number): string | undefined => {
+      const envelope = fields.given(encodedName(name))?.document(bytesMax);
+      return envelope && encodedMark + envelope;
+    };
+    const { payloadBytesMax, payloadDepthMax, resultBytesMax } = this.payload;
     return {
       ...copiedOptionsOf(fields),
       queue: fields.string("queue"),
-      payloadJson: fields.get("payload")?.document(this.payload.payloadBytesMax, this.payload.payloadDepthMax),
+      payloadJson:
+        encoded("payload", payloadBytesMax) ?? fields.get("payload")?.document(payloadBytesMax, payloadDepthMax),
       tagsJson: fields.given("tags")?.document(limits.tagsBytesMax),
-      checkpointJson: fields.given("checkpoint")?.document(this.payload.resultBytesMax),
+      checkpointJson: encoded("checkpoint", resultBytesMax) ?? fields.given("checkpoint")?.document(resultBytesMax),
       priority: priorityOf(fields),
       importedHold,
       // A finished job has released its unique key and idempotency key. It is imported without them, because another

@@ -243,10 +243,11 @@ export function validate(
   request: Uint8Array,
   checkedJson?: CheckedJson,
 ): ValidRequest | Refusal {
-  const { payloadBytesMax, resultBytesMax } = sizeLimitsAt(replica.engine.level, options);
+  const engineLevel = replica.engine.level;
+  const { payloadBytesMax, resultBytesMax } = sizeLimitsAt(engineLevel, options);
   const rest = call.protocol === "rest";
   const sender = principalOf(call)?.identity;
-  return rule.validate(request, { payloadBytesMax, resultBytesMax, rest, checkHost, checkedJson, sender });
+  return rule.validate(request, { payloadBytesMax, resultBytesMax, engineLevel, rest, checkHost, checkedJson, sender });
 }
 
 const limitVerbs = new Set<Verb | undefined>(LimitService.methods.map((method) => findVerb(method)));

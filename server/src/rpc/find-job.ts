@@ -122,3 +122,8 @@ export function warnOfDamage<Response extends { damagedJobIds?: string[] }>(call
   if (ids.length > 0) call.addHeader("corvo-warning", `skipped because of damage on disk: ${named}; run corvo doctor`);
   return response;
 }
+
+/** Tells the caller that a condition on payloads has left out the jobs whose payloads the server cannot read. */
+export function warnOfEncoded(call: Call, { skippedEncoded }: { skippedEncoded?: boolean }): void {
+  if (skippedEncoded) call.addHeader("corvo-warning", "skipped jobs with encoded payloads; filter by tags instead");
+}

@@ -60,8 +60,10 @@ function printTypes(f, methods, streamed) {
   f.print("}");
   for (const message of messages) {
     f.print(`\nexport interface ${message.name} {`);
-    for (const { name, desc, rules } of restFields(message, extensions))
+    for (const { name, desc, rules } of restFields(message, extensions)) {
       f.print(`  ${name}${rules.always ? "" : "?"}: ${fullTypeOf(desc)};`);
+      if (rules.jsonText && /(payload|result|checkpoint|value)$/.test(name)) f.print(`  encoded_${name}?: unknown;`);
+    }
     f.print("}");
   }
 }

@@ -304,6 +304,9 @@ function method(call, doc) {
     "    const request = {",
     fields,
     "    };",
+    changes &&
+      [...args, ...options].some(({ field }) => /^(payload|result|checkpoint|value)_json$/.test(field.name)) &&
+      '    await this.caller.coder?.encodeFor(request.jobId ?? "", request, options.requestId);',
     `    ${result ? "const response = " : ""}${send};`,
     result && `    return ${returned};`,
     "  }",

@@ -9,6 +9,7 @@ const defaults = {
   ...{ payload: false, jsonObject: false, jsonText: false, words: [], ignoreCase: false, pattern: "", refusal: "" },
   ...{ format: 0, names: 0, min: undefined, max: undefined, above: undefined, anyInImport: false },
   resultOrCheckpoint: false,
+  expectsObject: false,
 };
 
 function literal(rules) {

@@ -938,8 +938,10 @@ type SearchJobsResponse struct {
 	// The jobs that were left out although they may match, because their payloads are damaged on disk. At most 100 are
 	// listed.
 	DamagedJobIds []string `protobuf:"bytes,102,rep,name=damaged_job_ids,json=damagedJobIds,proto3" json:"damaged_job_ids,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// True if jobs were left out although they may match, because the server cannot read their encoded payloads.
+	SkippedEncoded bool `protobuf:"varint,330,opt,name=skipped_encoded,json=skippedEncoded,proto3" json:"skipped_encoded,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SearchJobsResponse) Reset() {
@@ -1033,6 +1035,13 @@ func (x *SearchJobsResponse) GetDamagedJobIds() []string {
 		return x.DamagedJobIds
 	}
 	return nil
+}
+
+func (x *SearchJobsResponse) GetSkippedEncoded() bool {
+	if x != nil {
+		return x.SkippedEncoded
+	}
+	return false
 }
 
 // The main details of a job, as shown in lists.
@@ -2094,7 +2103,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_key\"\xda\x02\n" +
+	"_limit_key\"\x84\x03\n" +
 	"\x12SearchJobsResponse\x120\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x14.corvo.v1.JobSummaryB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12\x1c\n" +
 	"\x05total\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12\x16\n" +
@@ -2106,7 +2115,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x0etotal_at_least\x18d \x01(\bR\ftotalAtLeast\x12\x18\n" +
 	"\apartial\x18e \x01(\bR\apartial\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xc9\v\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\x12(\n" +
+	"\x0fskipped_encoded\x18\xca\x02 \x01(\bR\x0eskippedEncoded\"\xc9\v\n" +
 	"\n" +
 	"JobSummary\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +

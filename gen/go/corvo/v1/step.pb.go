@@ -794,7 +794,8 @@ type StepStart struct {
 	Branch string `protobuf:"bytes,2,opt,name=branch,proto3" json:"branch,omitempty"`
 	// What the step does. A function needs no further field. Every other kind has its own below.
 	Kind StepKind `protobuf:"varint,3,opt,name=kind,proto3,enum=corvo.v1.StepKind" json:"kind,omitempty"`
-	// A hash of the step's input. The server only stores it, so that a replay can detect a change.
+	// A hash of the step's input. The server only stores it, so that a replay can detect a change. An SDK with a codec
+	// encodes it, so that nobody can guess the input from it.
 	Fingerprint string `protobuf:"bytes,4,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
 	// The names of the fields in the step's input, so that a replay can ignore fields that were added since. The server
 	// only stores this text. Set it only if the server lists the feature `fingerprint_fields`.
@@ -2397,14 +2398,14 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\tskippable\x18+ \x01(\bR\tskippable\x12\x1f\n" +
 	"\vskip_reason\x18, \x01(\tR\n" +
 	"skipReason\x12$\n" +
-	"\rhidden_fields\x18\xde\x02 \x03(\tR\fhiddenFields\"\xd2\x04\n" +
+	"\rhidden_fields\x18\xde\x02 \x03(\tR\fhiddenFields\"\xd3\x04\n" +
 	"\tStepStart\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12\x1f\n" +
 	"\x06branch\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x06branch\x12&\n" +
-	"\x04kind\x18\x03 \x01(\x0e2\x12.corvo.v1.StepKindR\x04kind\x12(\n" +
-	"\vfingerprint\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02`@R\vfingerprint\x12:\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x12.corvo.v1.StepKindR\x04kind\x12)\n" +
+	"\vfingerprint\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\x80\bR\vfingerprint\x12:\n" +
 	"\x12fingerprint_fields\x18\xe1\x01 \x01(\tB\n" +
-	"\x8a\xb5\x18\x06`\x80\b\xf8\x02\x02R\x11fingerprintFields\x120\n" +
+	"\x8a\xb5\x18\x06`\x80 \xf8\x02\x02R\x11fingerprintFields\x120\n" +
 	"\fmax_attempts\x18\x05 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00@\x8f@R\vmaxAttempts\x127\n" +
 	"\vreserve_usd\x18\x06 \x01(\x01B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x80\x84.AR\n" +
 	"reserveUsd\x12,\n" +

@@ -1866,7 +1866,9 @@ type FetchRequest struct {
 	StopGraceMs *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
 	// The options that a fetched job gets if its producer has left them unset. The entries belong to `queues` in the same
 	// order, and the last entry also applies to all remaining queues. A single entry is therefore enough for all of them.
-	JobDefaults   []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
+	JobDefaults []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
+	// Set this if the worker has a codec. Other workers never get a job with encoded values, such as an encrypted payload.
+	CanDecode     bool `protobuf:"varint,330,opt,name=can_decode,json=canDecode,proto3" json:"can_decode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1962,6 +1964,13 @@ func (x *FetchRequest) GetJobDefaults() []*JobDefaults {
 		return x.JobDefaults
 	}
 	return nil
+}
+
+func (x *FetchRequest) GetCanDecode() bool {
+	if x != nil {
+		return x.CanDecode
+	}
+	return false
 }
 
 // The result of `Fetch`.
@@ -2288,7 +2297,9 @@ type FetchBatchRequest struct {
 	StopGraceMs *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
 	// The options that a fetched job gets if its producer has left them unset. The entries belong to `queues` in the same
 	// order, and the last entry also applies to all remaining queues. A single entry is therefore enough for all of them.
-	JobDefaults   []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
+	JobDefaults []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
+	// Set this if the worker has a codec. Other workers never get a job with encoded values, such as an encrypted payload.
+	CanDecode     bool `protobuf:"varint,330,opt,name=can_decode,json=canDecode,proto3" json:"can_decode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2398,6 +2409,13 @@ func (x *FetchBatchRequest) GetJobDefaults() []*JobDefaults {
 		return x.JobDefaults
 	}
 	return nil
+}
+
+func (x *FetchBatchRequest) GetCanDecode() bool {
+	if x != nil {
+		return x.CanDecode
+	}
+	return false
 }
 
 // A job that has been leased to a worker.
@@ -3519,7 +3537,9 @@ type LifecycleStreamRequest struct {
 	StopGraceMs *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
 	// The options that a fetched job gets if its producer has left them unset. The entries belong to `queues` in the same
 	// order, and the last entry also applies to all remaining queues. A single entry is therefore enough for all of them.
-	JobDefaults   []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
+	JobDefaults []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
+	// Set this if the worker has a codec. Other workers never get a job with encoded values, such as an encrypted payload.
+	CanDecode     bool `protobuf:"varint,330,opt,name=can_decode,json=canDecode,proto3" json:"can_decode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3671,6 +3691,13 @@ func (x *LifecycleStreamRequest) GetJobDefaults() []*JobDefaults {
 		return x.JobDefaults
 	}
 	return nil
+}
+
+func (x *LifecycleStreamRequest) GetCanDecode() bool {
+	if x != nil {
+		return x.CanDecode
+	}
+	return false
 }
 
 // A list of queue names and patterns to fetch jobs from. Use it if a worker has many queues or needs patterns. The
@@ -6259,7 +6286,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12/\n" +
 	"\x0funique_existing\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x0euniqueExisting\x12#\n" +
-	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xc3\x04\n" +
+	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xec\x04\n" +
 	"\fFetchRequest\x12&\n" +
 	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
@@ -6271,7 +6298,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x95\x01\n" +
 	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12:\n" +
 	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x00R\vstopGraceMs\x88\x01\x01\x12@\n" +
-	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\x10\n" +
+	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults\x12'\n" +
+	"\n" +
+	"can_decode\x18\xca\x02 \x01(\bB\a\x8a\xb5\x18\x03\xf8\x02\x02R\tcanDecode:\x06\x9a\xb5\x18\x02\b\x01B\x10\n" +
 	"\x0e_stop_grace_ms\"\xae\b\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
@@ -6306,7 +6335,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing\x12\x1e\n" +
 	"\n" +
 	"stable_key\x18\x9b\x01 \x01(\tR\tstableKey\x123\n" +
-	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"\x91\x05\n" +
+	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"\xba\x05\n" +
 	"\x11FetchBatchRequest\x12&\n" +
 	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
@@ -6321,7 +6350,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x95\x01\n" +
 	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12:\n" +
 	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x01R\vstopGraceMs\x88\x01\x01\x12@\n" +
-	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults\x12'\n" +
+	"\n" +
+	"can_decode\x18\xca\x02 \x01(\bB\a\x8a\xb5\x18\x03\xf8\x02\x02R\tcanDecode:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x10\n" +
 	"\x0e_stop_grace_ms\"\xae\b\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
@@ -6429,7 +6460,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"r\n" +
 	"\x10AckBatchResponse\x12\x1c\n" +
 	"\x05acked\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05acked\x128\n" +
-	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x95\x06\n" +
+	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\xbe\x06\n" +
 	"\x16LifecycleStreamRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12\x16\n" +
@@ -6451,7 +6482,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\fqueue_set_id\x18r \x01(\tB\x06\x8a\xb5\x18\x02`@R\n" +
 	"queueSetId\x12:\n" +
 	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x02R\vstopGraceMs\x88\x01\x01\x12@\n" +
-	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults\x12'\n" +
+	"\n" +
+	"can_decode\x18\xca\x02 \x01(\bB\a\x8a\xb5\x18\x03\xf8\x02\x02R\tcanDecode:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x0f\n" +
 	"\r_watch_leasesB\x10\n" +
 	"\x0e_stop_grace_ms\"a\n" +

@@ -45,6 +45,7 @@ class ExplainReasonCode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EXPLAIN_REASON_CODE_HANDLER_STOPPING: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_PARKED: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_HANDED_BACK: _ClassVar[ExplainReasonCode]
+    EXPLAIN_REASON_CODE_NEEDS_CODEC: _ClassVar[ExplainReasonCode]
 
 class RemedyAction(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -97,6 +98,7 @@ EXPLAIN_REASON_CODE_CANCELLING: ExplainReasonCode
 EXPLAIN_REASON_CODE_HANDLER_STOPPING: ExplainReasonCode
 EXPLAIN_REASON_CODE_PARKED: ExplainReasonCode
 EXPLAIN_REASON_CODE_HANDED_BACK: ExplainReasonCode
+EXPLAIN_REASON_CODE_NEEDS_CODEC: ExplainReasonCode
 REMEDY_ACTION_UNSPECIFIED: RemedyAction
 REMEDY_ACTION_RETRY: RemedyAction
 REMEDY_ACTION_CANCEL: RemedyAction

@@ -346,7 +346,7 @@ class EnqueueWebhookResponse(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., status: _Optional[str] = ..., unique_existing: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class FetchRequest(_message.Message):
-    __slots__ = ("queues", "worker_id", "hostname", "lease_duration", "request_id", "validate_only", "pattern", "stop_grace_ms", "job_defaults")
+    __slots__ = ("queues", "worker_id", "hostname", "lease_duration", "request_id", "validate_only", "pattern", "stop_grace_ms", "job_defaults", "can_decode")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     HOSTNAME_FIELD_NUMBER: _ClassVar[int]
@@ -356,6 +356,7 @@ class FetchRequest(_message.Message):
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     STOP_GRACE_MS_FIELD_NUMBER: _ClassVar[int]
     JOB_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
+    CAN_DECODE_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     worker_id: str
     hostname: str
@@ -365,7 +366,8 @@ class FetchRequest(_message.Message):
     pattern: str
     stop_grace_ms: int
     job_defaults: _containers.RepeatedCompositeFieldContainer[JobDefaults]
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
+    can_decode: bool
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ..., can_decode: _Optional[bool] = ...) -> None: ...
 
 class FetchResponse(_message.Message):
     __slots__ = ("found", "job_id", "queue", "payload_json", "attempt", "max_retries", "lease_duration", "checkpoint_json", "tags_json", "agent", "fence", "revision_note", "releases", "traceparent", "tracestate", "flow", "time_limit_ms", "steps_cursor", "attempts_before", "idempotency_key", "unique_key", "batch", "due_ms", "retried", "undoing", "stable_key", "options")
@@ -426,7 +428,7 @@ class FetchResponse(_message.Message):
     def __init__(self, found: _Optional[bool] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ..., options: _Optional[_Union[EnqueueRequest, _Mapping]] = ...) -> None: ...
 
 class FetchBatchRequest(_message.Message):
-    __slots__ = ("queues", "worker_id", "hostname", "lease_duration", "count", "free_slots", "request_id", "validate_only", "pattern", "stop_grace_ms", "job_defaults")
+    __slots__ = ("queues", "worker_id", "hostname", "lease_duration", "count", "free_slots", "request_id", "validate_only", "pattern", "stop_grace_ms", "job_defaults", "can_decode")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     HOSTNAME_FIELD_NUMBER: _ClassVar[int]
@@ -438,6 +440,7 @@ class FetchBatchRequest(_message.Message):
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     STOP_GRACE_MS_FIELD_NUMBER: _ClassVar[int]
     JOB_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
+    CAN_DECODE_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     worker_id: str
     hostname: str
@@ -449,7 +452,8 @@ class FetchBatchRequest(_message.Message):
     pattern: str
     stop_grace_ms: int
     job_defaults: _containers.RepeatedCompositeFieldContainer[JobDefaults]
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., free_slots: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
+    can_decode: bool
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., free_slots: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ..., can_decode: _Optional[bool] = ...) -> None: ...
 
 class FetchBatchJob(_message.Message):
     __slots__ = ("job_id", "queue", "payload_json", "attempt", "max_retries", "lease_duration", "checkpoint_json", "tags_json", "agent", "fence", "revision_note", "releases", "traceparent", "tracestate", "start_now", "flow", "time_limit_ms", "steps_cursor", "attempts_before", "idempotency_key", "unique_key", "batch", "due_ms", "retried", "undoing", "stable_key", "options")
@@ -642,7 +646,7 @@ class AckBatchResponse(_message.Message):
     def __init__(self, acked: _Optional[int] = ..., outcomes: _Optional[_Iterable[_Union[AckOutcome, str]]] = ...) -> None: ...
 
 class LifecycleStreamRequest(_message.Message):
-    __slots__ = ("request_id", "queues", "worker_id", "hostname", "lease_duration", "fetch_count", "acks", "enqueues", "wait_ms", "free_slots", "retry_id", "cancel_fetch", "watch_leases", "queue_set", "queue_set_id", "stop_grace_ms", "job_defaults")
+    __slots__ = ("request_id", "queues", "worker_id", "hostname", "lease_duration", "fetch_count", "acks", "enqueues", "wait_ms", "free_slots", "retry_id", "cancel_fetch", "watch_leases", "queue_set", "queue_set_id", "stop_grace_ms", "job_defaults", "can_decode")
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -660,6 +664,7 @@ class LifecycleStreamRequest(_message.Message):
     QUEUE_SET_ID_FIELD_NUMBER: _ClassVar[int]
     STOP_GRACE_MS_FIELD_NUMBER: _ClassVar[int]
     JOB_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
+    CAN_DECODE_FIELD_NUMBER: _ClassVar[int]
     request_id: int
     queues: _containers.RepeatedScalarFieldContainer[str]
     worker_id: str
@@ -677,7 +682,8 @@ class LifecycleStreamRequest(_message.Message):
     queue_set_id: str
     stop_grace_ms: int
     job_defaults: _containers.RepeatedCompositeFieldContainer[JobDefaults]
-    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[EnqueueRequest, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ..., cancel_fetch: _Optional[str] = ..., watch_leases: _Optional[int] = ..., queue_set: _Optional[_Union[QueueSet, _Mapping]] = ..., queue_set_id: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
+    can_decode: bool
+    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[EnqueueRequest, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ..., cancel_fetch: _Optional[str] = ..., watch_leases: _Optional[int] = ..., queue_set: _Optional[_Union[QueueSet, _Mapping]] = ..., queue_set_id: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ..., can_decode: _Optional[bool] = ...) -> None: ...
 
 class QueueSet(_message.Message):
     __slots__ = ("selectors", "strict")

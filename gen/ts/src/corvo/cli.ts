@@ -279,6 +279,7 @@ export const methods = {
     {"name":"pattern","kind":"text","help":["Fetches from all queues that match this pattern, for example thumbnails.*.","The queues take turns."]},
     {"name":"stop_grace_ms","kind":"milliseconds","optional":true,"max":86400000,"help":["How long a handler gets to end after the server has asked it to stop, for example at its time limit.","The server then ends the lease, even if the worker renews it.","It requires {worker_id}.","The default is 30,000."]},
     {"name":"job_defaults","kind":"object","repeated":true,"help":["The options that a fetched job gets if its producer has left them unset.","The entries belong to {queues} in the same order, and the last entry also applies to all remaining queues.","A single entry is therefore enough for all of them."]},
+    {"name":"can_decode","kind":"bool","help":["Set this if the worker has a codec.","Other workers never get a job with encoded values, such as an encrypted payload."]},
   ]},
   fetchBatch: {"routes":[{"verb":"POST","path":"/api/v1/fetch/batch","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"rowsField":"jobs","fields":[
     {"name":"queues","kind":"text","repeated":true,"help":["The queues to fetch from, in order of preference.","Corvo takes jobs from the first queue that has any available.","You must send either this flag or {pattern}."]},
@@ -290,6 +291,7 @@ export const methods = {
     {"name":"pattern","kind":"text","help":["Fetches from all queues that match this pattern, for example thumbnails.*.","The queues take turns."]},
     {"name":"stop_grace_ms","kind":"milliseconds","optional":true,"max":86400000,"help":["How long a handler gets to end after the server has asked it to stop, for example at its time limit.","The server then ends the lease, even if the worker renews it.","It requires {worker_id}.","The default is 30,000."]},
     {"name":"job_defaults","kind":"object","repeated":true,"help":["The options that a fetched job gets if its producer has left them unset.","The entries belong to {queues} in the same order, and the last entry also applies to all remaining queues.","A single entry is therefore enough for all of them."]},
+    {"name":"can_decode","kind":"bool","help":["Set this if the worker has a codec.","Other workers never get a job with encoded values, such as an encrypted payload."]},
   ]},
   ack: {"routes":[{"verb":"POST","path":"/api/v1/ack/{job_id}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},

@@ -1,9 +1,9 @@
 // @generated from proto/ by protoc-gen-corvo-tables. Do not edit.
 import type { FieldRules } from "./options/v1/options_pb.js";
 
-export type Rules = Readonly<Pick<FieldRules, "required" | "maxLength" | "maxBytes" | "truncateBytes" | "minItems" | "maxItems" | "restMaxItems" | "payload" | "jsonObject" | "jsonText" | "words" | "ignoreCase" | "pattern" | "refusal" | "format" | "names" | "min" | "max" | "above" | "anyInImport" | "resultOrCheckpoint"> & { items?: Rules }>;
+export type Rules = Readonly<Pick<FieldRules, "required" | "maxLength" | "maxBytes" | "truncateBytes" | "minItems" | "maxItems" | "restMaxItems" | "payload" | "jsonObject" | "jsonText" | "words" | "ignoreCase" | "pattern" | "refusal" | "format" | "names" | "min" | "max" | "above" | "anyInImport" | "resultOrCheckpoint" | "expectsObject"> & { items?: Rules }>;
 
-export const noRules: Rules = { required: false, maxLength: 0, maxBytes: 0, truncateBytes: 0, minItems: 0, maxItems: 0, restMaxItems: 0, payload: false, jsonObject: false, jsonText: false, words: [], ignoreCase: false, pattern: "", refusal: "", format: 0, names: 0, min: undefined, max: undefined, above: undefined, anyInImport: false, resultOrCheckpoint: false, items: undefined };
+export const noRules: Rules = { required: false, maxLength: 0, maxBytes: 0, truncateBytes: 0, minItems: 0, maxItems: 0, restMaxItems: 0, payload: false, jsonObject: false, jsonText: false, words: [], ignoreCase: false, pattern: "", refusal: "", format: 0, names: 0, min: undefined, max: undefined, above: undefined, anyInImport: false, resultOrCheckpoint: false, expectsObject: false, items: undefined };
 
 export const ListQueuesRequestRules = /*@__PURE__*/ (() => ({
   pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
@@ -1033,7 +1033,7 @@ export const BackedUpJobRules = /*@__PURE__*/ (() => ({
 
 export const ChainStepRules = /*@__PURE__*/ (() => ({
   queue: { ...noRules, required: true, maxLength: 255, names: 2 },
-  payloadJson: { ...noRules, payload: true, jsonText: true },
+  payloadJson: { ...noRules, payload: true, jsonText: true, expectsObject: true },
 }))();
 
 export const LimitUseRules = /*@__PURE__*/ (() => ({
@@ -1065,8 +1065,8 @@ export const StepFinishRules = /*@__PURE__*/ (() => ({
 export const StepStartRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255 },
   branch: { ...noRules, maxLength: 255 },
-  fingerprint: { ...noRules, maxLength: 64 },
-  fingerprintFields: { ...noRules, maxLength: 1024 },
+  fingerprint: { ...noRules, maxLength: 1024 },
+  fingerprintFields: { ...noRules, maxLength: 4096 },
   maxAttempts: { ...noRules, max: 1000 },
   reserveUsd: { ...noRules, min: 0, max: 1000000 },
 }))();

@@ -605,10 +605,12 @@ export interface FetchResponse {
   job_id: string;
   queue: string;
   payload: unknown;
+  encoded_payload?: unknown;
   attempt: number;
   max_retries: number;
   lease_duration: number;
   checkpoint?: unknown;
+  encoded_checkpoint?: unknown;
   tags?: unknown;
   agent?: AgentState;
   fence?: number;
@@ -670,6 +672,7 @@ export interface Job {
   queue: string;
   state: string;
   payload: unknown;
+  encoded_payload?: unknown;
   priority: number;
   attempt: number;
   max_retries: number;
@@ -682,7 +685,9 @@ export interface Job {
   tags?: unknown;
   progress?: unknown;
   checkpoint?: unknown;
+  encoded_checkpoint?: unknown;
   result?: unknown;
+  encoded_result?: unknown;
   lease_expires_at?: string;
   scheduled_at?: string;
   expire_at?: string;
@@ -797,6 +802,7 @@ export interface SearchJobsResponse {
   partial?: boolean;
   log_index?: number;
   damaged_job_ids?: string[];
+  skipped_encoded?: boolean;
 }
 
 export interface CountJobsResponse {
@@ -841,6 +847,7 @@ export interface Batch {
   deleted: number;
   callback_queue?: string;
   callback_payload?: unknown;
+  encoded_callback_payload?: unknown;
   callback_job_id?: string;
   created_at?: string;
   completed_at?: string;
@@ -1471,8 +1478,10 @@ export interface Iteration {
   iteration: number;
   status: string;
   checkpoint?: unknown;
+  encoded_checkpoint?: unknown;
   hold_reason?: string;
   result?: unknown;
+  encoded_result?: unknown;
   input_tokens?: number;
   output_tokens?: number;
   cache_creation_tokens?: number;
@@ -1543,11 +1552,13 @@ export interface Undoing {
   key: string;
   completed: boolean;
   result?: unknown;
+  encoded_result?: unknown;
 }
 
 export interface EnqueueRequest {
   queue?: string;
   payload?: unknown;
+  encoded_payload?: unknown;
   agent?: AgentConfig;
   priority?: string;
   unique_key?: string;
@@ -1564,6 +1575,7 @@ export interface EnqueueRequest {
   tracestate?: string;
   validate_only?: boolean;
   checkpoint?: unknown;
+  encoded_checkpoint?: unknown;
   parent_id?: string;
   expire_after_ms?: number;
   retry_base_delay_ms?: number;
@@ -1587,10 +1599,12 @@ export interface FetchBatchJob {
   job_id: string;
   queue: string;
   payload: unknown;
+  encoded_payload?: unknown;
   attempt: number;
   max_retries: number;
   lease_duration: number;
   checkpoint?: unknown;
+  encoded_checkpoint?: unknown;
   tags?: unknown;
   agent?: AgentState;
   fence?: number;
@@ -1676,6 +1690,7 @@ export interface JobSummary {
   queue: string;
   state: string;
   payload: unknown;
+  encoded_payload?: unknown;
   priority: number;
   attempt: number;
   max_retries: number;
@@ -1933,6 +1948,7 @@ export interface StepRecord {
   kind: string;
   state: string;
   result?: unknown;
+  encoded_result?: unknown;
   error?: string;
   reason?: string;
   branch?: string;
@@ -1974,6 +1990,7 @@ export interface StepRecord {
 export interface UnreadSignal {
   name: string;
   value?: unknown;
+  encoded_value?: unknown;
   sent_at?: string;
   late?: boolean;
   value_omitted?: boolean;
@@ -2115,6 +2132,7 @@ export interface StepUndo {
 export interface ChainStep {
   queue?: string;
   payload?: unknown;
+  encoded_payload?: unknown;
   options?: JobOptions;
 }
 

@@ -23,6 +23,7 @@ import {
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { AckRequestReader, ReleaseRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, limits, type Refusal, refuse } from "@corvo/protocol";
+import { noteIfEncoded } from "./encoded-jobs.js";
 import type { Acknowledgement } from "./hooks.js";
 import { checkpointOf, emptyDocument } from "./job-view.js";
 import { failureBytesKeptMax, valueBytesMin } from "./limits.js";
@@ -187,6 +188,7 @@ export function writeEdited(
   to: Destination,
 ): void {
   const Tag = JobDocumentTag;
+  if (change.checkpoint !== undefined && to === "memory") noteIfEncoded(s, row, change.checkpoint);
   if (change.checkpoint !== undefined)
     putBytes(w, Tag.checkpointJson, change.storedCheckpoint ?? storeNew(s, row, change.checkpoint, to));
   else if (d.checkpointJsonEnd !== 0 && !change.dropsCheckpoint)

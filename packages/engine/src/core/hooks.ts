@@ -105,6 +105,7 @@ export interface FetchFields {
   hostnameStart: number;
   hostnameEnd: number;
   leaseDuration: number;
+  canDecode: boolean;
   hasStopGraceMs: boolean;
   stopGraceMs: number;
   jobDefaultsCount: number;
@@ -154,6 +155,8 @@ export interface JobHooks {
    * stops, the feature calls `replacePayload`.
    */
   needsPayload(s: State, row: number): true | undefined;
+  /** If this fetch may not take the job, returns a function that takes the job out of line. It comes before any `LeaseCheck`. */
+  skipForFetch(s: State, row: number, fetch: FetchFields): (() => void) | undefined;
   leased(s: State, row: number): void;
   /**
    * The job's lease has ended, for whatever reason. After a revoked lease, the job is no longer active. If the job is
@@ -367,6 +370,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   timeLimit: "job",
   forbidsPrefetch: "job",
   needsPayload: "job",
+  skipForFetch: "job",
   leased: "job",
   leaseEnded: "job",
   deferCancellation: "job",

@@ -3,6 +3,7 @@
 
 import { EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { type Refusal, refuse } from "@corvo/protocol";
+import { noteIfEncoded } from "./encoded-jobs.js";
 import { always } from "./hooks.js";
 import { causeOtherThanJobs } from "./memory-cause.js";
 import type { State } from "./state.js";
@@ -37,6 +38,7 @@ export function replaceRequest(s: State, row: number, request: Uint8Array): void
 
 /** Gives an unfinished job a payload from a request. The caller must have called `touch` on the row. */
 export function replacePayload(s: State, row: number, payload: Uint8Array): void {
+  noteIfEncoded(s, row, payload);
   const before = referencesOfTexts(s, row);
   const staysInline = keepsPayloadInline(s, row) && !resemblesReference(payload, 0, payload.length);
   const stored = staysInline ? payload : storeValue(s, row, payload);

@@ -39,6 +39,7 @@ export const ReasonCode = {
   parked: 28,
   handlerStopping: 29,
   handedBack: 80,
+  needsCodec: 330,
 } as const;
 
 /** One reason why a job is not running. Times are Unix milliseconds. The proto says which fields each code sets. */

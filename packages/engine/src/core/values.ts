@@ -9,6 +9,8 @@ import { putBytes, putRange, putRaw, type Writer } from "@corvo/gen/corvo/fast/r
 import { ArchivedJobReader, JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { OwnedRecordSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { isEncoded } from "@corvo/protocol";
+import { noteIfEncoded } from "./encoded-jobs.js";
 import { perEntry } from "./feature.js";
 import { valueBytesMin } from "./limits.js";
 import { isVisible } from "./resolve.js";
@@ -62,9 +64,13 @@ export function storeAsValue(s: State, row: number, text: Uint8Array): Uint8Arra
 export function isStoredUnchanged(r: EnqueueRequestReader): boolean {
   return (
     r.end - r.start < valueBytesMin &&
-    !resemblesReference(r.buf, r.payloadJsonStart, r.payloadJsonEnd) &&
-    !resemblesReference(r.buf, r.checkpointJsonStart, r.checkpointJsonEnd)
+    isOrdinary(r.buf, r.payloadJsonStart, r.payloadJsonEnd) &&
+    isOrdinary(r.buf, r.checkpointJsonStart, r.checkpointJsonEnd)
   );
+}
+
+function isOrdinary(buf: Uint8Array, start: number, end: number): boolean {
+  return !resemblesReference(buf, start, end) && !isEncoded(buf, start, end);
 }
 
 /**
@@ -82,6 +88,7 @@ export function writeRequest(w: Writer, s: State, row: number, r: EnqueueRequest
   }
   const put = (tag: number, start: number, end: number, staysInline: boolean): void => {
     if (end === start) return;
+    noteIfEncoded(s, row, buf, start, end);
     if (staysInline || (isStored && isReference(buf, start, end))) putRange(w, tag, buf, start, end);
     else putBytes(w, tag, storeValue(s, row, buf, start, end));
   };

@@ -14,6 +14,7 @@ import { clusterNodes } from "./cluster-nodes/index.js";
 import { deadlocks } from "./deadlocks/index.js";
 import { dependencies } from "./dependencies/index.js";
 import { documents } from "./documents/index.js";
+import { encodedJobs } from "./encoded-jobs/index.js";
 import { errorGroups } from "./error-groups/index.js";
 import { flowControl } from "./flow-control/index.js";
 import { handBacks } from "./hand-backs/index.js";
@@ -64,6 +65,7 @@ export const features = [
   quotes,
   undelete,
   jobChanges,
+  encodedJobs,
 ] as const;
 
 /** The commands after which a waiting fetch may have to be stopped, because its key is revoked or its worker is told to be quiet. */

@@ -328,8 +328,9 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
       const bytes = textBytes(s, row);
       const responseBytes = bytes + addedBytes(s, row, queue);
       if (responseBytes > roomBytes && s.granted > 0) return s.wake(queue);
-      const staysUnchanged = check === undefined && s.jobs.flags(row) === 0;
-      const takeOutOfLine = check?.(row);
+      const flags = s.jobs.flags(row);
+      const staysUnchanged = check === undefined && flags === 0;
+      const takeOutOfLine = (flags === 0 ? undefined : s.hooks.skipForFetch.first(flags, s, row, r)) ?? check?.(row);
       const suspicion = s.jobs.suspicion(row);
       const mustWait =
         suspicion !== Suspicion.none &&

@@ -7,6 +7,7 @@ import { Format, Names } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { asciiWord } from "../ascii.js";
 import { durationMs } from "../duration.js";
+import { isEncoded } from "../encoded-values.js";
 import { checkJson, type JsonFault, jsonFaultText } from "../json.js";
 import { isBlank, isJsonObject } from "../json-fields.js";
 import { limits } from "../limits.js";
@@ -131,6 +132,8 @@ function jsonViolation(
   const max = jsonBytesMax(rules, options);
   if (max > 0 && bytes > max)
     return rules.payload ? payloadTooLarge(field, bytes, max) : tooLarge(field, bytes, "bytes", max);
+  if (isEncoded(buf, start, end) && (rules.payload || rules.resultOrCheckpoint))
+    return envelopeViolation(buf, start + 1, end, field, rules, options);
   const fault = jsonFault(buf, start, end, options.checkedJson);
   if (fault === undefined) {
     if (!rules.jsonObject || isJsonObject(buf, start, end) || isKeptAsStored(rules, options)) return undefined;
@@ -140,6 +143,27 @@ function jsonViolation(
   const depthMax = rules.payload ? options.payloadDepthMax : undefined;
   if (depthMax !== undefined && checkJson(buf, start, end, depthMax) === undefined) return undefined;
   return aboutField("INVALID_JSON", field, `must contain valid JSON: ${jsonFaultText(fault)}.`);
+}
+
+function envelopeViolation(
+  buf: Uint8Array,
+  start: number,
+  end: number,
+  field: string,
+  rules: Rules,
+  options: ValidationOptions,
+): Violation | undefined {
+  if (jsonFault(buf, start, end, options.checkedJson) !== undefined || !isJsonObject(buf, start, end))
+    return aboutField("INVALID_JSON", field, 'must contain valid JSON, or "#" and the envelope of an encoded value.');
+  if (rules.expectsObject)
+    return aboutField(
+      "INVALID_VALUE",
+      field,
+      "cannot be encoded, because the server adds fields to it. Use a workflow.",
+    );
+  if (options.engineLevel === 1)
+    return aboutField("INVALID_VALUE", field, "cannot be encoded until the cluster has reached engine level 2.");
+  return undefined;
 }
 
 /** Returns the size limit of a JSON field, or 0 if it has none. */

@@ -5,6 +5,7 @@ import { SequenceRules } from "@corvo/gen/corvo/field-rules.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { type EnqueueRequestReader, JobOptionsReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { isEncoded } from "../encoded-values.js";
 import { sequenceModeNames } from "../flow-json.js";
 import { countJsonItems } from "../json-fields.js";
 import { quoted } from "../refusal.js";
@@ -116,6 +117,8 @@ function sequenceViolation(mode: SequenceMode): Violation | undefined {
 }
 
 function itemsViolation(r: EnqueueRequestReader, size: number): Violation | undefined {
+  if (isEncoded(r.buf, r.payloadJsonStart, r.payloadJsonEnd))
+    return aboutField("INVALID_VALUE", "payload_json", 'cannot be encoded, because the mode "collect" must read it.');
   const count = countJsonItems(r.buf, r.payloadJsonStart, r.payloadJsonEnd);
   if (count >= 0 && count <= size) return undefined;
   const rule =

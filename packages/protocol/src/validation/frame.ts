@@ -1,7 +1,7 @@
 // Validates the frames of a lifecycle stream. A frame combines acknowledgements, a fetch and new jobs. Unlike other
 // requests, it is not rejected as a whole: its invalid parts are removed and reported, and the rest is logged.
 import type { DescMessage } from "@bufbuild/protobuf";
-import { putInt32, putRange, putUint32, putUint64Parts, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { putBool, putInt32, putRange, putUint32, putUint64Parts, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { FetchRequestRules, LifecycleStreamRequestRules, noRules } from "@corvo/gen/corvo/field-rules.js";
 import {
   AckBatchItemReader,
@@ -199,6 +199,7 @@ export class FrameCheck {
       if (r.leaseDuration !== 0) putInt32(w, LifecycleStreamRequestTag.leaseDuration, r.leaseDuration);
       if (r.fetchCount !== 0) putInt32(w, LifecycleStreamRequestTag.fetchCount, r.fetchCount);
       if (r.hasFreeSlots) putUint32(w, LifecycleStreamRequestTag.freeSlots, r.freeSlots);
+      if (r.canDecode) putBool(w, LifecycleStreamRequestTag.canDecode, true);
       if (r.hasStopGraceMs) putUint32(w, LifecycleStreamRequestTag.stopGraceMs, r.stopGraceMs);
       for (let i = 0; i < r.jobDefaultsCount; i++)
         putRange(w, LifecycleStreamRequestTag.jobDefaults, buf, r.jobDefaultsStart[i], r.jobDefaultsEnd[i]);

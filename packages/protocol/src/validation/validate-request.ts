@@ -27,6 +27,8 @@ export interface ValidationOptions {
   readonly payloadBytesMax: number;
   /** The maximum size of a job's result or checkpoint, if that differs from a payload's. */
   readonly resultBytesMax?: number;
+  /** The cluster's engine level. By default it is the latest. */
+  readonly engineLevel?: number;
   /** How deeply a payload may be nested, if that differs from other JSON. */
   readonly payloadDepthMax?: number;
   /** True if the request came over REST, which has its own limits and error messages. */

@@ -59,6 +59,8 @@ export interface RestFieldRules {
   knownWords: string;
   words: readonly string[];
   expectsObject: boolean;
+  payload: boolean;
+  resultOrCheckpoint: boolean;
 }
 
 /** One HTTP method and path under which an RPC method is served. */
@@ -131,6 +133,8 @@ const noFieldRules: RestFieldRules = {
   knownWords: "",
   words: [],
   expectsObject: false,
+  payload: false,
+  resultOrCheckpoint: false,
 };
 
 /** Returns the REST routes of a method: one per HTTP rule. Throws if a rule is not supported. */

@@ -1,7 +1,7 @@
 // The part of the REST decoder (`decode.ts`) that converts strings, numbers, times and embedded JSON.
 
 import { isUtf8 } from "node:buffer";
-import { isNestedTooDeeply, limits, parseDuration, scanJsonValue } from "@corvo/protocol";
+import { encodedMark, isNestedTooDeeply, limits, parseDuration, scanJsonValue } from "@corvo/protocol";
 import { NotUtf8 } from "@corvo/protocol/saved-text";
 import { base64Pattern } from "../descriptors/rest-rules.js";
 import { BodyError } from "./errors.js";
@@ -9,6 +9,8 @@ import { JsonReader } from "./json-reader.js";
 import { type FieldPlan, Kind } from "./plan.js";
 import { ProtoOut } from "./proto-out.js";
 import { parseTimestamp, timestamp } from "./time.js";
+
+const mark = Buffer.from(encodedMark);
 
 /**
  * Reads scalar values from JSON and writes them as protobuf. The methods skip a zero value unless `zero` is set, and
@@ -24,12 +26,14 @@ export abstract class JsonValues extends JsonReader {
   /** Copies the JSON value as it was sent. */
   protected json(field: FieldPlan, tag: number): void {
     const start = this.pos;
-    if (this.textForms && field.objectOnly && this.buf[start] === 0x22) return this.objectInText(tag);
+    if (this.textForms && field.objectOnly && !field.asEnvelope && this.buf[start] === 0x22)
+      return this.objectInText(tag);
     if (field.asText && this.buf[start] === 0x22) return this.jsonInText(field, tag);
     const stop = this.skip();
     if (field.objectOnly && this.buf[start] !== 0x7b) this.wrong("must be an object");
     this.out.tag(tag);
-    this.out.varint(stop - start);
+    this.out.varint(stop - start + (field.asEnvelope ? mark.length : 0));
+    if (field.asEnvelope) this.out.put(mark, 0, mark.length);
     this.out.put(this.buf, start, stop);
   }
 

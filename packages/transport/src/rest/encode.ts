@@ -1,6 +1,7 @@
 // Encodes REST responses. This file handles messages, lists and maps, and its base class in `encode-values.ts` handles
 // scalar values. It runs once per job, so it works on bytes.
 
+import { encodedName, isEncoded } from "@corvo/protocol";
 import { ProtoValues } from "./encode-values.js";
 import { type FieldPlan, Kind, type MessagePlan } from "./plan.js";
 
@@ -154,6 +155,11 @@ export class ProtoToJson extends ProtoValues {
       return false;
     }
     if (!field.always && field.zeroIsAbsent && this.isZero(field, slots[slot + START], slots[slot + END])) return false;
+    if (field.kind === Kind.json && isEncoded(this.buf, slots[slot + START], slots[slot + END])) {
+      out.literal(`,"${encodedName(field.name)}":`);
+      out.json(this.buf, slots[slot + START] + 1, slots[slot + END]);
+      return false;
+    }
     out.put(field.keyOut, 0, field.keyOut.length);
     return true;
   }

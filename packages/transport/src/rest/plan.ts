@@ -2,6 +2,7 @@
 // never consult a descriptor during a request.
 
 import { type DescEnum, type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
+import { encodedName } from "@corvo/protocol";
 import { extensions } from "../descriptors/extensions.js";
 import { enumWord, type RestField, restField } from "../descriptors/rest-rules.js";
 import { foldName, hashFolded } from "./field-names.js";
@@ -84,6 +85,8 @@ export interface FieldPlan {
   readonly expectsObject: boolean;
   /** Whether this is a JSON field under its RPC name, such as `payload_json`, whose value is a string as in RPC. */
   readonly asText: boolean;
+  /** Whether this is a JSON field under a name such as `encoded_payload`, whose value is the envelope of an encoded value. */
+  readonly asEnvelope: boolean;
   /**
    * If this is set for a map, requests may also send a list of objects whose key is in this field. The name is folded.
    */
@@ -177,6 +180,7 @@ export class MessagePlan {
       ...fields,
       ...fields.filter((f) => f.kind === Kind.json && f.name !== f.desc.name).map(underRpcName),
       ...fields.flatMap(underAlias),
+      ...fields.flatMap(underEncodedName),
     ];
     let size = 4;
     while (size < names.length * 2) size *= 2;
@@ -196,6 +200,14 @@ export class MessagePlan {
 function underRpcName(field: FieldPlan): FieldPlan {
   const { name } = field.desc;
   return { ...field, name, folded: foldName(name), asText: true };
+}
+
+/** Returns a field under its name for encoded values, or nothing if it cannot have one. */
+function underEncodedName(field: FieldPlan): FieldPlan[] {
+  const { payload, resultOrCheckpoint } = restField(field.desc, extensions).rules;
+  if (!payload && !resultOrCheckpoint) return [];
+  const name = encodedName(field.name);
+  return [{ ...field, name, folded: foldName(name), asEnvelope: true, objectOnly: true, keepNull: false }];
 }
 
 /** Returns a field under its alias, such as `max_attempts` for `max_retries`, or nothing if it has no alias. */
@@ -245,6 +257,7 @@ function fieldPlan(desc: DescField, index: number, { name, rules }: RestField): 
     objectOnly: rules.jsonObject,
     expectsObject: rules.expectsObject,
     asText: false,
+    asEnvelope: false,
     listKey: rules.listKey === "" ? undefined : foldName(rules.listKey),
     knownOnly: rules.knownOnly,
     notEmpty: rules.notEmpty,
@@ -296,6 +309,7 @@ function entryPart(
       objectOnly: false,
       expectsObject: false,
       asText: false,
+      asEnvelope: false,
       listKey: undefined,
       knownOnly: false,
       notEmpty: false,

@@ -206,6 +206,7 @@ class LifecycleStream implements BidiStream {
       {
         payloadBytesMax,
         resultBytesMax,
+        engineLevel: replica.engine.level,
         rest: false,
         checkHost: hostCheck(options),
         checkedJson: checked,

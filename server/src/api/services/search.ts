@@ -29,7 +29,7 @@ import {
   viewOf,
   within,
 } from "../../features/search/queries.js";
-import { warnOfDamage } from "../../rpc/find-job.js";
+import { warnOfDamage, warnOfEncoded } from "../../rpc/find-job.js";
 import { setLogIndex } from "../../rpc/index-waits.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
@@ -59,6 +59,7 @@ export const searchService = (deps: ServiceDeps) =>
       const found = withLive(deps.replica.engine, fromBinary(SearchJobsResponseSchema, page));
       shownJobs(call, found.jobs);
       if (request.why) await explainAll(deps, call, found.jobs);
+      warnOfEncoded(call, found);
       return warnOfDamage(call, found);
     },
     countJobs: (request, context) => countJobs(deps, callOf(context), request),

@@ -9,6 +9,7 @@ import { type Call, type RpcError, rejected } from "@corvo/transport";
 import { jqCondition } from "@corvo/view";
 import { principalOf } from "../../auth/principal.js";
 import { readsOf } from "../../rpc/context.js";
+import { warnOfEncoded } from "../../rpc/find-job.js";
 import {
   checkQueueIsNoPattern,
   filterOf,
@@ -143,6 +144,7 @@ export async function select(deps: BulkContext, call: Call, action: string, give
     throw rejected("TOO_LARGE", `The filter matches more than ${bulkJobsMax} jobs. Add conditions to narrow it down.`, {
       field: "filter",
     });
+  warnOfEncoded(call, selection);
   return { ...selection, filter: describeFilter(given), skipsChanged: skipsChangedJobs(action, given.state) };
 }
 

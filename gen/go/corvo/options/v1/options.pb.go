@@ -464,6 +464,9 @@ type FieldRules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The string contains JSON text. REST uses the JSON value itself, under the name of the field without `_json`. Empty
 	// text: the value is absent.
+	//
+	// A payload, result, checkpoint or signal can instead hold an encoded value, which an SDK's codec has produced. That is
+	// `#` and a JSON object, so it cannot be mistaken for JSON. REST has the object under a name such as `encoded_payload`.
 	JsonText bool `protobuf:"varint,1,opt,name=json_text,json=jsonText,proto3" json:"json_text,omitempty"`
 	// Name of the field in REST, if it differs from the proto name (with `json_text`: from the proto name without
 	// `_json`).

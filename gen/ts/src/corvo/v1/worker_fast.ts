@@ -3259,6 +3259,7 @@ export class FetchRequestReader extends Reader {
   jobDefaultsCount = 0;
   jobDefaultsStart: Int32Array<ArrayBuffer> = noItems;
   jobDefaultsEnd: Int32Array<ArrayBuffer> = noItems;
+  canDecode = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3279,6 +3280,7 @@ export class FetchRequestReader extends Reader {
     this.stopGraceMs = 0;
     this.hasStopGraceMs = false;
     this.jobDefaultsCount = 0;
+    this.canDecode = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3464,6 +3466,22 @@ export class FetchRequestReader extends Reader {
           }
           break;
         }
+        case 330: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.canDecode = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.canDecode = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -3501,6 +3519,7 @@ export const FetchRequestTag = {
   pattern: 906,
   stopGraceMs: 920,
   jobDefaults: 930,
+  canDecode: 2640,
 } as const;
 
 /** What `encodeFetchRequest` writes. What is absent or zero is not written. */
@@ -3514,6 +3533,7 @@ export interface FetchRequestInit {
   pattern?: string | Uint8Array;
   stopGraceMs?: number;
   jobDefaults?: readonly JobDefaultsInit[];
+  canDecode?: boolean;
 }
 
 let jobDefaultsOfFetchRequest = 0;
@@ -3534,6 +3554,7 @@ export function encodeFetchRequest(w: Writer, init: FetchRequestInit): void {
     }
   }
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.canDecode !== undefined && init.canDecode) putBool(w, 2640, init.canDecode);
 }
 
 /** Reads corvo.v1.FetchResponse. */
@@ -4355,6 +4376,7 @@ export class FetchBatchRequestReader extends Reader {
   jobDefaultsCount = 0;
   jobDefaultsStart: Int32Array<ArrayBuffer> = noItems;
   jobDefaultsEnd: Int32Array<ArrayBuffer> = noItems;
+  canDecode = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -4378,6 +4400,7 @@ export class FetchBatchRequestReader extends Reader {
     this.stopGraceMs = 0;
     this.hasStopGraceMs = false;
     this.jobDefaultsCount = 0;
+    this.canDecode = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -4594,6 +4617,22 @@ export class FetchBatchRequestReader extends Reader {
           }
           break;
         }
+        case 330: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.canDecode = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.canDecode = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -4633,6 +4672,7 @@ export const FetchBatchRequestTag = {
   pattern: 906,
   stopGraceMs: 920,
   jobDefaults: 930,
+  canDecode: 2640,
 } as const;
 
 /** What `encodeFetchBatchRequest` writes. What is absent or zero is not written. */
@@ -4648,6 +4688,7 @@ export interface FetchBatchRequestInit {
   pattern?: string | Uint8Array;
   stopGraceMs?: number;
   jobDefaults?: readonly JobDefaultsInit[];
+  canDecode?: boolean;
 }
 
 let jobDefaultsOfFetchBatchRequest = 0;
@@ -4670,6 +4711,7 @@ export function encodeFetchBatchRequest(w: Writer, init: FetchBatchRequestInit):
     }
   }
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.canDecode !== undefined && init.canDecode) putBool(w, 2640, init.canDecode);
 }
 
 /** Reads corvo.v1.FetchBatchJob. */
@@ -7260,6 +7302,7 @@ export class LifecycleStreamRequestReader extends Reader {
   jobDefaultsCount = 0;
   jobDefaultsStart: Int32Array<ArrayBuffer> = noItems;
   jobDefaultsEnd: Int32Array<ArrayBuffer> = noItems;
+  canDecode = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -7297,6 +7340,7 @@ export class LifecycleStreamRequestReader extends Reader {
     this.stopGraceMs = 0;
     this.hasStopGraceMs = false;
     this.jobDefaultsCount = 0;
+    this.canDecode = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -7632,6 +7676,22 @@ export class LifecycleStreamRequestReader extends Reader {
           this.jobDefaultsEnd[i] = pos += n;
           break;
         }
+        case 330: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.canDecode = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.canDecode = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -7688,6 +7748,7 @@ export const LifecycleStreamRequestTag = {
   queueSetId: 914,
   stopGraceMs: 920,
   jobDefaults: 930,
+  canDecode: 2640,
 } as const;
 
 /** What `encodeLifecycleStreamRequest` writes. What is absent or zero is not written. */
@@ -7709,6 +7770,7 @@ export interface LifecycleStreamRequestInit {
   queueSetId?: string | Uint8Array;
   stopGraceMs?: number;
   jobDefaults?: readonly JobDefaultsInit[];
+  canDecode?: boolean;
 }
 
 let acksOfLifecycleStreamRequest = 0;
@@ -7756,6 +7818,7 @@ export function encodeLifecycleStreamRequest(w: Writer, init: LifecycleStreamReq
       jobDefaultsOfLifecycleStreamRequest = endMessage(w, at);
     }
   }
+  if (init.canDecode !== undefined && init.canDecode) putBool(w, 2640, init.canDecode);
 }
 
 /** Reads corvo.v1.QueueSet. */

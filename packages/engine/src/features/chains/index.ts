@@ -11,7 +11,7 @@ import {
   encodeEnqueueRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { asciiWord, entityId, refuse, toMessage, trimAscii } from "@corvo/protocol";
+import { asciiWord, entityId, isEncoded, refuse, toMessage, trimAscii } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import type { DocumentEdit } from "../../core/document.js";
 import { defineFeature, jobFlag, query } from "../../core/feature.js";
@@ -214,7 +214,10 @@ type JsonFields = Record<string, string>;
 
 function resultFields(s: State, row: number, change: DocumentEdit | undefined): JsonFields {
   const fields: JsonFields = { previous_job_id: JSON.stringify(s.jobId(row)) };
-  if (change?.result) fields.previous_result = textOf(change.result);
+  if (change?.result && isEncoded(change.result))
+    fields.previous_result_error =
+      '"The result is encoded, so the server cannot pass it on. Read it from the previous job."';
+  else if (change?.result) fields.previous_result = textOf(change.result);
   else if (change?.resultObject) fields.previous_result = "{}";
   else if (resultErrorOf(s, row) !== "") fields.previous_result_error = JSON.stringify(resultErrorOf(s, row));
   return fields;

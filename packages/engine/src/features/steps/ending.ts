@@ -14,6 +14,7 @@ import { FailureReason, StopCause, UndoingSchema } from "@corvo/gen/corvo/v1/wor
 import { commandFlags, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { changeDocument, DocumentEdit, shortenFailure, updateFacts } from "../../core/document.js";
+import { noteIfEncoded } from "../../core/encoded-jobs.js";
 import { always, type CancelRequest, type End } from "../../core/hooks.js";
 import { assign, enter, leave } from "../../core/lists.js";
 import type { State } from "../../core/state.js";
@@ -241,6 +242,7 @@ export function enqueueUndo(run: Run, undo: Undo, result: Uint8Array = noBytes):
   const key = keyOfCause("undo", decode(UndoingSchema, undoing).key);
   const job = deadlock ? -1 : enqueueFor(run, new Inheritance(s, row), request, key, facts);
   if (job === -1) return failUndo(run, undo, `could not be enqueued. ${deadlock ?? "Its tags may be too large."}`);
+  noteIfEncoded(s, job, result);
   if (isLarge) updateFacts(s, job, { undoingResultJson: storeAsValue(s, job, result) });
   journal.children++;
   findStep(run, holder)!.childSeq = s.jobs.seq(job);

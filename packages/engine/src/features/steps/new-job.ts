@@ -19,6 +19,7 @@ import { EnqueueRequestSchema, FailureReason } from "@corvo/gen/corvo/v1/worker_
 import { formatJobId, isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { type AttachedValue, dryRun, staleLookup } from "../../core/command.js";
 import { updateFacts } from "../../core/document.js";
+import { noteIfEncoded } from "../../core/encoded-jobs.js";
 import type { JobRef, RetryOptions } from "../../core/hooks.js";
 import { type ArchivedJob, readArchivedJob } from "../../core/job-view.js";
 import { enter, leave } from "../../core/lists.js";
@@ -190,6 +191,7 @@ function addCopies(s: State, row: number, { steps, undos }: Copies, results: Uin
   /** The new job's references, by those of the old job. */
   const references = new Map<string, Uint8Array>();
   const copy = (text: Uint8Array, content: Uint8Array): Uint8Array => {
+    noteIfEncoded(s, row, content);
     if (!isReference(text)) return storeValue(s, row, content);
     const reference = storeAsValue(s, row, content);
     references.set(textOf(text), reference);

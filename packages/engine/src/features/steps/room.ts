@@ -4,6 +4,7 @@
 import type { StepFactsReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { limits, limitsOfLevel1 } from "@corvo/protocol";
+import { noteIfEncoded } from "../../core/encoded-jobs.js";
 import { perEngine } from "../../core/feature.js";
 import { hasRoomForData } from "../../core/memory.js";
 import type { State } from "../../core/state.js";
@@ -21,6 +22,7 @@ const shortValueBytesMin = 64;
 
 /** Returns what a step stores for a result or a signal: the text itself, or a reference to a new value. */
 export function storeResult({ s, row, journal }: Run, text: Uint8Array): Uint8Array {
+  noteIfEncoded(s, row, text);
   const isShortOfMemory = journal.size > smallJournalBytesMax || !hasRoomForData(s, journal.namespace);
   const savesMemory = isShortOfMemory && text.length >= shortValueBytesMin && s.level >= 2;
   return savesMemory ? storeAsValue(s, row, text) : storeValue(s, row, text);

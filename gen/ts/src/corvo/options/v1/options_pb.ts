@@ -28,6 +28,9 @@ export type FieldRules = Message<"corvo.options.v1.FieldRules"> & {
    * The string contains JSON text. REST uses the JSON value itself, under the name of the field without `_json`. Empty
    * text: the value is absent.
    *
+   * A payload, result, checkpoint or signal can instead hold an encoded value, which an SDK's codec has produced. That is
+   * `#` and a JSON object, so it cannot be mistaken for JSON. REST has the object under a name such as `encoded_payload`.
+   *
    * @generated from field: bool json_text = 1;
    */
   jsonText: boolean;
