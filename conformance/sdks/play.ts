@@ -313,6 +313,8 @@ export class Player {
   countedFrom: Traffic | undefined;
   /** The usual driver's workers that have not stopped yet. */
   readonly workers = new Set<string>();
+  /** Whether this case has given the main client a codec, which later cases must not have. */
+  private hasCodec = false;
   /** The clients that this case has connected in the usual driver. */
   private readonly clients = new Set<string>();
   /** Paths of what does not end with its queue. */
@@ -394,6 +396,7 @@ export class Player {
     if (verb === "connect") {
       const { apiKey = adminKey } = args; // null: none
       if (this.driver === this.usualDriver && args.client !== undefined) this.clients.add(String(args.client));
+      this.hasCodec ||= args.codec !== undefined;
       return this.driver.request(verb, { url: this.bed.url, ...args, apiKey: apiKey ?? undefined });
     }
     if (verb === "block") {
@@ -453,6 +456,7 @@ export class Player {
     await this.stopWorkers();
     for (const name of this.scheduleSets) await this.bed.emptyScheduleSet(name);
     for (const client of this.clients) if (client !== "main") await this.usualDriver.request("close", { client });
+    if (this.hasCodec) await this.request("connect", {});
     await this.deployment.close();
   }
 }

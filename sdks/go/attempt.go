@@ -16,6 +16,7 @@ import (
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/steps"
+	"corvo.dev/corvo/internal/transport"
 	"corvo.dev/corvo/internal/worker"
 	"google.golang.org/protobuf/proto"
 )
@@ -34,7 +35,6 @@ func (w *Worker) acceptFor(h *handler) worker.Accept {
 
 func (a attempt) Run(ctx context.Context) {
 	w, d, startedAt := a.worker, a.Delivery, time.Now()
-	w.emit(WorkerEvent{Type: EventStarted, Job: d})
 	if d.handler != nil && d.handler.timeout > 0 {
 		defer time.AfterFunc(d.handler.timeout, func() { a.askToStop(timeoutError("the handler", d.handler.timeout)) }).Stop()
 	}
@@ -44,10 +44,36 @@ func (a attempt) Run(ctx context.Context) {
 	err := steps.ErrGoexit
 	defer func() { // also runs after runtime.Goexit
 		ack, o := endingOf(d, d.afterHandler(err))
+		if ack != nil && w.client.o.Coder != nil {
+			ack, o = d.encoded(ack)
+		}
 		d.leased.Cancel(nil)
 		w.inner.Returned(&d.leased, d.report(ack, o), time.Since(startedAt), err == steps.ErrGoexit)
 	}()
+	if problem := d.decode(ctx); problem != nil {
+		err = problem
+		return
+	}
+	w.emit(WorkerEvent{Type: EventStarted, Job: d})
 	err = w.execute(ctx, d)
+}
+
+// encoded applies the codec to an acknowledgement. Another attempt would repeat the handler's work, so a failure is retried
+// while the lease lasts.
+func (d *Delivery) encoded(ack *corvov1.AckBatchItem) (*corvov1.AckBatchItem, *outcome) {
+	w := d.worker
+	for failures := 0; ; failures++ {
+		err := w.client.conn.Encode(w.inner.Over, ack)
+		if err == nil {
+			return ack, nil
+		}
+		d.mu.Lock()
+		isLost := d.lostBy != nil
+		d.mu.Unlock()
+		if isLost || !w.inner.RetryLater(w.inner.Over, "codec", transport.ToError(w.inner.Over, err), failures) {
+			return nil, &outcome{kind: outcomeFail, cause: err}
+		}
+	}
 }
 
 func (a attempt) IsAcknowledged() bool { return a.isAcknowledged() }
@@ -418,7 +444,10 @@ func endingOf(d *Delivery, err error) (*corvov1.AckBatchItem, *outcome) {
 // shutdownOutcome releases a job whose handler the shutdown has cut off. A job with a single attempt becomes dead instead
 // if it would have to start from the beginning.
 func (d *Delivery) shutdownOutcome() *outcome {
-	if d.MaxAttempts > 1 || d.checkpoint != "" || d.stepsCursor != "" || d.hasSavedCheckpoint.Load() || d.execution.Load() != nil {
+	d.mu.Lock()
+	hasCheckpoint := d.checkpoint != ""
+	d.mu.Unlock()
+	if d.MaxAttempts > 1 || hasCheckpoint || d.stepsCursor != "" || d.hasSavedCheckpoint.Load() || d.execution.Load() != nil {
 		return &outcome{kind: outcomeRelease}
 	}
 	const message = "the worker shut down before the handler finished, and a job with a single attempt is not started again; " +

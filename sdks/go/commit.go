@@ -90,7 +90,7 @@ func (c *Client) commit(ctx context.Context, id string, fence uint64, commit Com
 	if err != nil {
 		return Committed{}, err
 	}
-	answer, err := call(ctx, c, c.rpc.worker.Commit, &corvov1.CommitRequest{
+	request := &corvov1.CommitRequest{
 		JobId:          id,
 		Fence:          fence,
 		Jobs:           jobs,
@@ -103,7 +103,14 @@ func (c *Client) commit(ctx context.Context, id string, fence uint64, commit Com
 		AgentStatus:    item.AgentStatus,
 		HoldReason:     item.HoldReason,
 		Limits:         item.Limits,
-	}, options...)
+	}
+	if request.RequestId, err = requestIDOf(options); err != nil { // the codec needs it as its seed
+		return Committed{}, err
+	}
+	if err := c.encodeAndCheck(ctx, request, jobs); err != nil {
+		return Committed{}, err
+	}
+	answer, err := call(ctx, c, c.rpc.worker.Commit, request, options...)
 	if err != nil {
 		return Committed{}, err
 	}

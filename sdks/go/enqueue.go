@@ -31,7 +31,7 @@ func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...Enqueu
 	job := Add(payload, options...)
 	// A frame has one credential, and the server does not validate a frame without executing it.
 	mayShare := c.o.Bearer == nil && !c.reads.validateOnly
-	if mayShare && !job.hasOptions() {
+	if mayShare && !job.hasOptions() && c.o.Coder == nil {
 		trace := c.traceOf(ctx)
 		if item := enqueue.AppendPlain(nil, payload, trace.parent, trace.state); item != nil {
 			added, err := c.enqueuer.Enqueue(ctx, item)
@@ -43,6 +43,9 @@ func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...Enqueu
 	}
 	requests, err := c.requests(ctx, []NewJob{job})
 	if err != nil {
+		return Enqueued{}, err
+	}
+	if err := c.encodeAndCheck(ctx, requests[0], requests); err != nil {
 		return Enqueued{}, err
 	}
 	// The caller's own request ID identifies a whole request, so such a job is sent alone.
@@ -89,7 +92,7 @@ func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, options ...Call
 	if err != nil {
 		return nil, err
 	}
-	answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, &corvov1.EnqueueBatchRequest{Jobs: requests, RequestId: requestID})
+	answer, err := c.addAll(ctx, &corvov1.EnqueueBatchRequest{Jobs: requests, RequestId: requestID})
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +119,7 @@ func (c *Client) EnqueueBatch(
 	}
 	if len(jobs) > 0 {
 		request := &corvov1.EnqueueBatchRequest{Jobs: requests, Batch: batch, RequestId: requestID}
-		answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, request)
+		answer, err := c.addAll(ctx, request)
 		if err != nil {
 			return "", nil, err
 		}
@@ -130,7 +133,7 @@ func (c *Client) EnqueueBatch(
 	return batchID, nil, err
 }
 
-// requests converts jobs and adds the caller's trace context. It fails if they do not fit into one request.
+// requests converts jobs and adds the caller's trace context.
 func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.EnqueueRequest, error) {
 	if len(jobs) == 0 {
 		return nil, nil
@@ -145,10 +148,27 @@ func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.Enqueu
 		trace.addTo(request)
 		requests[i] = request
 	}
-	if err := enqueue.CheckFit(requests); err != nil {
+	return requests, nil
+}
+
+// encodeAndCheck fails if the jobs of a request do not fit into it. It applies the codec first, which can make them smaller.
+func (c *Client) encodeAndCheck(ctx context.Context, request proto.Message, jobs []*corvov1.EnqueueRequest) error {
+	if c.o.Coder != nil {
+		if err := c.conn.Encode(ctx, request); err != nil {
+			return err
+		}
+	}
+	if len(jobs) == 0 {
+		return nil
+	}
+	return enqueue.CheckFit(jobs)
+}
+
+func (c *Client) addAll(ctx context.Context, request *corvov1.EnqueueBatchRequest) (*corvov1.EnqueueBatchResponse, error) {
+	if err := c.encodeAndCheck(ctx, request, request.Jobs); err != nil {
 		return nil, err
 	}
-	return requests, nil
+	return call(ctx, c, c.rpc.worker.EnqueueBatch, request)
 }
 
 // inList names the job of a list in an error.

@@ -28,6 +28,7 @@ type Job[P any] struct {
 // deliveryState is the part of a [Delivery] that is not generated.
 type deliveryState struct {
 	client         *Client
+	undecoded      *corvov1.FetchBatchJob // is set until the client's codec has seen the job
 	checkpoint     string
 	tags           string
 	worker         *Worker         // nil for a job from Client.Fetch
@@ -63,7 +64,27 @@ type deliveryState struct {
 func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
 	d := decodeDelivery(j)
 	d.client, d.checkpoint, d.tags, d.stepsCursor = c, j.CheckpointJson, j.TagsJson, j.StepsCursor
+	if c.o.Coder != nil {
+		d.undecoded = j
+	}
 	return d
+}
+
+// decode replaces the job's encoded values. Call it before the application sees the job.
+func (d *Delivery) decode(ctx context.Context) error {
+	j := d.undecoded
+	if j == nil {
+		return nil
+	}
+	d.client.o.Coder.Remember(j)
+	if err := core.DecodeValues(ctx, d.client.o.Coder, j); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.undecoded, d.RawPayload, d.Undoing = nil, convert.RawJSON(j.PayloadJson), convert.DecodeIfSet(j.Undoing, decodeUndoing)
+	d.checkpoint = j.CheckpointJson
+	return nil
 }
 
 // Tags decodes the job's tags into the value that tags points to, such as a map[string]string.

@@ -12,6 +12,7 @@ import (
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
+	"google.golang.org/protobuf/proto"
 )
 
 // Ended reports whether the job is completed, dead or cancelled.
@@ -33,6 +34,9 @@ func (j *JobInfo) ReadResult(result any) error {
 	if j.ResultError != "" {
 		message := "job " + j.ID + " has completed, but its result could not be stored: " + j.ResultError
 		return &Error{Reason: ResultNotStored, Code: "failed_precondition", Message: message}
+	}
+	if core.IsEncoded(string(j.Result)) {
+		return &Error{Reason: CodecFailed, Code: "failed_precondition", Message: "the result of job " + j.ID + " is encoded; add its codec with WithCodec"}
 	}
 	if err := core.Unmarshal(string(j.Result), result); err != nil {
 		return core.CausedBy(err, Error{Reason: InvalidJSON, Code: "invalid_argument", Message: "result of job " + j.ID + ": " + err.Error()})
@@ -102,6 +106,12 @@ func (c *Client) Finished(ctx context.Context, id string) (*JobInfo, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if c.o.Coder != nil {
+		job = proto.CloneOf(job) // other callers may wait for the same job
+		if err := core.DecodeValues(ctx, c.o.Coder, job); err != nil {
+			return nil, err
+		}
 	}
 	return new(decodeJobInfo(job)), nil
 }

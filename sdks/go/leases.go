@@ -61,6 +61,7 @@ func (c *Client) Fetch(ctx context.Context, o FetchOptions) ([]*Delivery, error)
 		Hostname:      o.Hostname,
 		LeaseDuration: core.Seconds(o.Lease),
 		Count:         int32(max(1, o.Count)),
+		CanDecode:     c.o.Coder != nil,
 	}
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
@@ -71,9 +72,14 @@ func (c *Client) Fetch(ctx context.Context, o FetchOptions) ([]*Delivery, error)
 	if err != nil {
 		return nil, err
 	}
-	jobs := make([]*Delivery, len(answer.Jobs))
-	for i, job := range answer.Jobs {
-		jobs[i] = newDelivery(c, job)
+	jobs := make([]*Delivery, 0, len(answer.Jobs))
+	for _, job := range answer.Jobs {
+		d := newDelivery(c, job)
+		if err := d.decode(ctx); err != nil { // If the report is lost, the lease expires instead.
+			_, _ = c.Fail(ctx, d.ID, err.Error(), FailOptions{Fence: d.Fence})
+			continue
+		}
+		jobs = append(jobs, d)
 	}
 	return jobs, nil
 }

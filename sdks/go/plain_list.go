@@ -19,6 +19,9 @@ const listBufferBytesMax = 1 << 20
 // enqueuePlain encodes jobs without options directly, which is faster than building a message for each job. If isPlain
 // is false, it has sent nothing.
 func (c *Client) enqueuePlain(ctx context.Context, jobs []NewJob, requestID string) (added []Enqueued, isPlain bool, err error) {
+	if c.o.Coder != nil {
+		return nil, false, nil
+	}
 	buffer := listBuffers.Get().(*[]byte)
 	defer listBuffers.Put(buffer)
 	list := appendPlainList((*buffer)[:0], jobs, c.traceOf(ctx))

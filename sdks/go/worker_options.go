@@ -156,7 +156,7 @@ type WorkerEvent struct {
 	State JobState
 	// Order is the operator's command for EventOrdered: "quiet", "stop", or an empty string to resume.
 	Order string
-	// During names the failed request for EventConnectionLost: "fetch", "ack", "heartbeat", "step" or "schedules".
+	// During names the failed request for EventConnectionLost: "fetch", "ack", "heartbeat", "step", "schedules" or "codec".
 	During string
 	// RetryIn is the wait before the next try after EventConnectionLost.
 	RetryIn time.Duration

@@ -4647,6 +4647,10 @@ type FoundJobs struct {
 	// DamagedJobIDs lists the jobs that were left out although they may match, because their payloads are damaged
 	// on disk. At most 100 are listed.
 	DamagedJobIDs []string
+
+	// SkippedEncoded is true if jobs were left out although they may match, because the server cannot read their
+	// encoded payloads.
+	SkippedEncoded bool
 }
 
 // BulkResult is the result of a bulk action.
@@ -6110,6 +6114,7 @@ func decodeFoundJobs(message *corvov1.SearchJobsResponse) (value FoundJobs) {
 	value.Partial = message.GetPartial()
 	value.LogIndex = message.GetLogIndex()
 	value.DamagedJobIDs = message.GetDamagedJobIds()
+	value.SkippedEncoded = message.GetSkippedEncoded()
 	return value
 }
 
@@ -6243,6 +6248,9 @@ const (
 	// `detail` says what differs. The job is parked at the time given in `until`, unless another worker continues
 	// it.
 	WaitCodeHandedBack WaitCode = "handed_back"
+
+	// The job has encoded values, and only workers without a codec have asked for it lately.
+	WaitCodeNeedsCodec WaitCode = "needs_codec"
 )
 
 // RemedyAction is what a remedy asks you to do. "The job" is the one in the remedy's `job_id`.

@@ -13,6 +13,7 @@ import (
 	"crypto/rand"
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,7 +47,7 @@ func add[Result any](
 	ctx context.Context, exec func(ctx context.Context, query string, args ...any) (Result, error),
 	payload corvo.Payload, options ...corvo.EnqueueOption,
 ) (key string, err error) {
-	key, job, err := Row(payload, options...)
+	key, job, err := row(ctx, payload, options)
 	if err != nil {
 		return "", err
 	}
@@ -59,6 +60,30 @@ func add[Result any](
 // Row returns the values of the columns key and job, so that you can insert them with any library. The key is the job's
 // idempotency key if it has one, and otherwise random. Options and errors are those of [Add].
 func Row(payload corvo.Payload, options ...corvo.EnqueueOption) (key, job string, err error) {
+	return row(context.Background(), payload, options)
+}
+
+// Encoded returns a payload that the functions of this package encode with the client's codec. Without it, they store the
+// job in plain text.
+func Encoded(client *corvo.Client, payload corvo.Payload) corvo.Payload {
+	return encodedPayload{payload, core.Reveal(client).Coder}
+}
+
+type encodedPayload struct {
+	corvo.Payload
+	coder *core.Coder
+}
+
+// MarshalJSON keeps the wrapper from being enqueued in another way.
+func (encodedPayload) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("outbox.Encoded is only for the functions of package outbox")
+}
+
+func row(ctx context.Context, payload corvo.Payload, options []corvo.EnqueueOption) (key, job string, err error) {
+	wrapped, isWrapped := payload.(encodedPayload)
+	if isWrapped {
+		payload = wrapped.Payload
+	}
 	request, err := core.Reveal(corvo.NewJob{}).Request(corvo.Add(payload, options...))
 	if err != nil {
 		return "", "", err
@@ -66,6 +91,11 @@ func Row(payload corvo.Payload, options ...corvo.EnqueueOption) (key, job string
 	if request.RequestId != "" {
 		return "", "", &corvo.Error{Reason: corvo.InvalidArgument, Code: "invalid_argument", Field: "request_id",
 			Message: "request_id cannot be used in an outbox: use an idempotency key instead"}
+	}
+	if wrapped.coder != nil {
+		if err := wrapped.coder.EncodeJobs(ctx, "", core.Owner{}, request); err != nil {
+			return "", "", err
+		}
 	}
 	message, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(request)
 	if err != nil {
@@ -101,7 +131,11 @@ func restJSON(value any) string {
 		}
 		for _, name := range slices.Sorted(maps.Keys(value)) {
 			if short, isJSON := strings.CutSuffix(name, "_json"); isJSON {
-				parts = append(parts, restJSON(short)+":"+value[name].(string))
+				text, isEncoded := strings.CutPrefix(value[name].(string), core.EncodedMark)
+				if isEncoded {
+					short = "encoded_" + short
+				}
+				parts = append(parts, restJSON(short)+":"+text)
 			} else {
 				parts = append(parts, restJSON(name)+":"+restJSON(value[name]))
 			}

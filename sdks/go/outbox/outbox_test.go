@@ -53,3 +53,22 @@ func TestAddPgxInsertsOnlyValidJobsAndReturnsTheErrorOfTheDatabase(t *testing.T)
 		t.Fatalf("got %v", err)
 	}
 }
+
+func TestEncodedAppliesTheCodecOfAClient(t *testing.T) {
+	client, err := corvo.Connect(corvo.WithCodec(corvo.Encryption{
+		KeyID: func(corvo.CodecContext) string { return "k1" },
+		Key:   func(context.Context, string) ([]byte, error) { return make([]byte, 32), nil },
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	_, job, err := outbox.Row(outbox.Encoded(client, corvo.To("mail", "secret")))
+	var fields map[string]json.RawMessage
+	if err != nil || json.Unmarshal([]byte(job), &fields) != nil || fields["payload"] != nil {
+		t.Fatalf("got %s, %v", job, err)
+	}
+	if plain, err := client.Decode(t.Context(), append([]byte("#"), fields["encoded_payload"]...)); string(plain) != `"secret"` {
+		t.Fatalf("got %s, %v", plain, err)
+	}
+}

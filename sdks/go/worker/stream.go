@@ -109,6 +109,9 @@ func (s *LifecycleStream) Exchange(request LifecycleRequest) (*LifecycleResponse
 	if s.client.err != nil {
 		return nil, s.client.err
 	}
+	if core.Reveal(s.client.c).Coder != nil {
+		return nil, errors.New("a LifecycleStream cannot apply a codec; use corvo.Worker")
+	}
 	if s.ctx.Err() != nil {
 		return nil, errors.New("the stream is closed")
 	}

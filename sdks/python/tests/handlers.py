@@ -32,6 +32,12 @@ def steps(task: int, job: corvo.SyncJob[int]) -> None:
     job.commit(checkpoint={"task": task})
 
 
+@corvo.job("process-codec", process=True)
+def shouts(task: str, job: corvo.SyncJob[str]) -> str:
+    job.checkpoint(task)
+    return job.step("shout", task.upper) + job.wait_for("end")
+
+
 @corvo.job("process-fails", process=True, max_attempts=1, on_error=lambda error: corvo.Discard(f"no {error}"))
 async def fails(task: str) -> None:
     raise LookupError(task)

@@ -5,6 +5,8 @@ import "./admin.js";
 
 export * from "./client/common-exports.js";
 export { type ConnectOptions, connect } from "./client/node.js";
+export type { Codec, CodecContext, Encoded } from "./core/codec.js";
+export { type EncryptionOptions, encryption, type OffloadOptions, offload } from "./core/codecs.js";
 export {
   type AgentOutcomes,
   agent,

@@ -265,6 +265,7 @@ func (d *driver) connect(raw json.RawMessage) (any, error) {
 		Tries               *float64
 		Transport           *corvo.Transport
 		FollowLeader        *bool
+		Codec               *codecWords
 	}
 	if err := json.Unmarshal(raw, &a); err != nil {
 		return nil, err
@@ -287,6 +288,9 @@ func (d *driver) connect(raw json.RawMessage) (any, error) {
 	}
 	if a.FollowLeader != nil {
 		options = append(options, corvo.WithFollowLeader(*a.FollowLeader))
+	}
+	if a.Codec != nil {
+		options = append(options, corvo.WithCodec(a.Codec.codecs()...))
 	}
 	client, err := corvo.Connect(options...)
 	if err != nil {

@@ -5,6 +5,8 @@ from collections.abc import Awaitable, Callable
 from operator import attrgetter
 from typing import Any
 
+import corvo
+from case_codecs import codecs_of
 from words import (
     added,
     callback,
@@ -22,8 +24,6 @@ from words import (
     usage,
     view,
 )
-
-import corvo
 
 Args = dict[str, Any]
 
@@ -49,7 +49,8 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
     async def connect(args: Args) -> None:
         url, api_key = args.get("url"), args.get("apiKey")
         words = given(args, "requestTimeoutMs", "tries", "transport", "followLeader")
-        clients[args.get("client", "main")] = corvo.connect(url, api_key=api_key, **words)
+        codec = codecs_of(args["codec"]) if "codec" in args else None
+        clients[args.get("client", "main")] = corvo.connect(url, api_key=api_key, codec=codec, **words)
 
     async def close(args: Args) -> None:
         client(args).close()

@@ -10,6 +10,7 @@ import {
   followUp,
   type JobContext,
 } from "@corvo/sdk";
+import { codecsOf } from "./codecs.js";
 
 // biome-ignore lint/suspicious/noExplicitAny: arguments are JSON
 export type Args = Record<string, any>;
@@ -146,9 +147,9 @@ const verbs: Record<string, Verb> = {
 };
 
 export const clientVerbs: Record<string, (args: Args) => unknown> = {
-  connect({ client = "main", ...options }) {
+  connect({ client = "main", codec, ...options }) {
     clients.get(client)?.close();
-    clients.set(client, connect(options));
+    clients.set(client, connect({ ...options, codec: codec && codecsOf(codec) }));
   },
   close: (args) => clientOf(args).close(),
   ...Object.fromEntries(

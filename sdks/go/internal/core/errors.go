@@ -35,6 +35,7 @@ const (
 	Unauthenticated  Reason = "UNAUTHENTICATED"
 	PermissionDenied Reason = "FORBIDDEN"
 	Unsupported      Reason = "UNSUPPORTED"
+	CodecFailed      Reason = "CODEC_FAILED"
 )
 
 func (r Reason) Error() string { return "corvo: " + string(r) }

@@ -3,6 +3,7 @@ package steps
 // This file is a worker's connection to the server's StepService. The updates of all its jobs share requests.
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -62,6 +63,39 @@ func (l *Link) write(updates []*corvov1.StepUpdate) ([]*corvov1.StepUpdateResult
 
 // update sends one job's update, and sends it again for as long as that may help. The result has an action even after an error.
 func (l *Link) update(ctx context.Context, update *corvov1.StepUpdate) (*corvov1.StepUpdateResult, *core.Error) {
+	if l.client.Coder == nil {
+		return l.updateUnchanged(ctx, update)
+	}
+	update = proto.CloneOf(update) // the execution compares its own messages with the records
+	owner, err := l.encodeFinishes(ctx, update)
+	if err != nil {
+		return new(corvov1.StepUpdateResult), transport.ToError(ctx, err)
+	}
+	for _, start := range update.Start {
+		if err := l.client.Coder.EncodeStart(ctx, start, owner); err != nil { // The attempt fails, but keeps its results.
+			update.Start, update.Suspend = nil, nil
+			result, other := l.updateUnchanged(ctx, update)
+			return result, cmp.Or(other, transport.ToError(ctx, err))
+		}
+	}
+	return l.updateUnchanged(ctx, update)
+}
+
+// encodeFinishes retries while the lease lasts, because another attempt would repeat the work of the functions.
+func (l *Link) encodeFinishes(ctx context.Context, update *corvov1.StepUpdate) (core.Owner, error) {
+	for failures := 0; ; failures++ {
+		owner, err := l.client.OwnerOf(ctx, update.JobId)
+		for i := 0; err == nil && i < len(update.Finish); i++ {
+			err = l.client.Coder.EncodeValues(ctx, update.Finish[i], owner, "")
+		}
+		if err == nil || !l.worker.RetryLater(ctx, "codec", transport.ToError(ctx, err), failures) {
+			return owner, err
+		}
+	}
+}
+
+// updateUnchanged is update without the codec.
+func (l *Link) updateUnchanged(ctx context.Context, update *corvov1.StepUpdate) (*corvov1.StepUpdateResult, *core.Error) {
 	encoded, invalidText := proto.Marshal(update)
 	if invalidText != nil { // it would fail a request that other jobs share
 		return &corvov1.StepUpdateResult{Action: corvov1.StepAction_STEP_ACTION_PARK}, core.Invalid("a name", "is not valid UTF-8")
@@ -105,9 +139,25 @@ type reply struct {
 	tracedVersion *uint32
 }
 
-// exchange sends an update, and reads the records that did not fit into its result. A branch must see all of them or none,
-// because the outcomes would otherwise reach it out of order.
+// exchange is exchangeEncoded with decoded records.
 func (l *Link) exchange(ctx context.Context, update *corvov1.StepUpdate) reply {
+	r := l.exchangeEncoded(ctx, update)
+	if l.client.Coder == nil || r.err != nil {
+		return r
+	}
+	err := core.DecodeValues(ctx, l.client.Coder, r.records...)
+	switch {
+	case err == nil:
+		return r
+	case r.action == corvov1.StepAction_STEP_ACTION_SUSPENDED: // The records are read again when the job wakes up.
+		return reply{action: r.action, cursor: update.Cursor}
+	}
+	return reply{err: transport.ToError(ctx, err)}
+}
+
+// exchangeEncoded sends an update, and reads the records that did not fit into its result. A branch must see all of them or none,
+// because the outcomes would otherwise reach it out of order.
+func (l *Link) exchangeEncoded(ctx context.Context, update *corvov1.StepUpdate) reply {
 	hasFields := func(start *Start) bool { return start.FingerprintFields != "" }
 	if slices.ContainsFunc(update.Start, hasFields) && !l.Supports("fingerprint_fields") {
 		for _, start := range update.Start {
@@ -135,7 +185,7 @@ func (l *Link) exchange(ctx context.Context, update *corvov1.StepUpdate) reply {
 		r.records, r.cursor, hasMore = append(r.records, page.Steps...), page.Cursor, page.HasMore
 	}
 	// A read may come from a node that is behind, whereas an update always reflects every earlier write.
-	rest := l.exchange(ctx, &corvov1.StepUpdate{JobId: update.JobId, Fence: update.Fence, Cursor: r.cursor})
+	rest := l.exchangeEncoded(ctx, &corvov1.StepUpdate{JobId: update.JobId, Fence: update.Fence, Cursor: r.cursor})
 	if !rest.isRestarted {
 		rest.records, rest.isRestarted = append(r.records, rest.records...), r.isRestarted
 	}

@@ -20,6 +20,21 @@ type Method[Request, Response any] func(context.Context, *connect.Request[Reques
 
 // Call sends a request, and retries it within the client's limits of time and tries.
 func Call[Request, Response any](ctx context.Context, c *Client, m Method[Request, Response], request *Request) (*Response, error) {
+	if c.Coder == nil {
+		return callUnchanged(ctx, c, m, request)
+	}
+	if err := c.Encode(ctx, any(request).(proto.Message)); err != nil {
+		return nil, err
+	}
+	response, err := callUnchanged(ctx, c, m, request)
+	if err != nil {
+		return nil, err
+	}
+	return response, c.decode(ctx, response)
+}
+
+// callUnchanged is [Call] without the codec.
+func callUnchanged[Request, Response any](ctx context.Context, c *Client, m Method[Request, Response], request *Request) (*Response, error) {
 	response, err := c.send(ctx, request, func(ctx context.Context) (connect.AnyResponse, error) {
 		got := connect.NewResponse(new(Response))
 		err := c.tryInFrame(ctx, any(request).(proto.Message), any(got.Msg).(proto.Message), func() (err error) {
@@ -88,6 +103,11 @@ func isCutOff(request, response any) bool {
 func CallUntilDone[Request, Response any](
 	ctx context.Context, c *Client, m Method[Request, Response], request *Request,
 ) (answer *Response, err error) {
+	if c.Coder != nil {
+		if err := c.Encode(ctx, any(request).(proto.Message)); err != nil {
+			return nil, err
+		}
+	}
 	if err := checkEncodable(request); err != nil {
 		return nil, err
 	}

@@ -31,6 +31,7 @@ type Options struct {
 	Timeout       time.Duration
 	Tries         int
 	Backoff       core.Backoff
+	Coder         *core.Coder // nil without a codec
 	// A silent connection gets a PING after PingAfter, and is closed if PingTimeout then passes without a response.
 	PingAfter, PingTimeout time.Duration
 	// AnswerTime is how long the response to a frame may take, beyond the wait that the frame asks for.

@@ -145,6 +145,7 @@ func (w *Worker) addFetch(f *transport.Frame, count, free int) {
 	f.WorkerId, f.Hostname, f.LeaseDuration = w.o.WorkerID, w.o.Hostname, core.Seconds(w.o.Lease)
 	f.FetchCount, f.FreeSlots = int32(count), new(uint32(free))
 	f.StopGraceMs = new(uint32(core.Milliseconds(w.o.StuckGrace)))
+	f.CanDecode = w.client.Coder != nil
 	w.fetching = f
 }
 

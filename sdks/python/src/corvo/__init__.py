@@ -32,6 +32,13 @@ from ._client.work_calls import (
     Lease as Lease,
     WorkerFacts as WorkerFacts,
 )
+from ._core.codecs import (
+    Codec as Codec,
+    CodecContext as CodecContext,
+    Encoded as Encoded,
+    encryption as encryption,
+    offload as offload,
+)
 from ._core.enqueued import Enqueued as Enqueued
 from ._core.errors import (
     BudgetExceededError as BudgetExceededError,

@@ -8,16 +8,20 @@ import inspect
 import json
 import sys
 import uuid
-from collections.abc import Coroutine
+from collections.abc import Coroutine, Sequence
 from typing import Any, NamedTuple, Unpack
 
 from google.protobuf.json_format import MessageToDict
 
+from ._core.codecs import Codec, in_thread
+from ._core.coder import Coder
+from ._core.payload import ENCODED_MARK
 from ._jobs.job import JobDefinition, enqueue_request
 from ._jobs.job_options_gen import EnqueueOptions
 
 __all__ = ["Row", "add", "add_async", "row"]
 
+type _Codecs = Codec | Sequence[Codec] | None
 
 _INSERT = "INSERT INTO corvo_outbox (key, job) VALUES "
 _PLACEHOLDERS = {"qmark": "(?, ?)", "format": "(%s, %s)", "pyformat": "(%s, %s)"}
@@ -41,7 +45,9 @@ class Row(NamedTuple):
     job: str
 
 
-def add[In](tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> str:
+def add[In](
+    tx: Any, job: JobDefinition[In, Any] | str, payload: In, *, codec: _Codecs = None, **options: Unpack[EnqueueOptions]
+) -> str:
     """Inserts a job through your transaction, and returns the key of its row. It never commits or rolls back.
 
     Args:
@@ -49,13 +55,14 @@ def add[In](tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: 
             Django's `connection`. In autocommit mode, it must have an open transaction.
         job: A definition, or the name of a queue.
         payload: A value of the definition's type.
+        codec: The codec that you pass to `connect`, if you have one.
         **options: The options of `enqueue`, except for `request_id`. A `delay` counts from the moment at which the
             relay sends the job.
 
     Raises:
         ValueError, TypeError: An argument is invalid, and nothing was inserted. Errors of the database pass through.
     """
-    values = row(job, payload, **options)
+    values = row(job, payload, codec=codec, **options)
     result = _insert(tx, values)
     if isinstance(result, Coroutine):
         result.close()
@@ -64,21 +71,28 @@ def add[In](tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: 
 
 
 async def add_async[In](
-    tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]
+    tx: Any, job: JobDefinition[In, Any] | str, payload: In, *, codec: _Codecs = None, **options: Unpack[EnqueueOptions]
 ) -> str:
     """Like `add`, for psycopg, asyncpg, aiosqlite, or SQLAlchemy's `AsyncSession` or `AsyncConnection`."""
-    values = row(job, payload, **options)
+    if codec is None:
+        values = row(job, payload, **options)
+    else:
+        values = await in_thread(lambda: row(job, payload, codec=codec, **options))
     result = _insert(tx, values)
     if inspect.isawaitable(result):
         await result
     return values.key
 
 
-def row[In](job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> Row:
+def row[In](
+    job: JobDefinition[In, Any] | str, payload: In, *, codec: _Codecs = None, **options: Unpack[EnqueueOptions]
+) -> Row:
     """Returns the values of a row, so that you can insert it with any library. Arguments and errors are as in `add`."""
     request = enqueue_request(job, payload, options)
     if request.request_id:
         raise ValueError("request_id cannot be used in an outbox: use idempotency_key instead")
+    if codec is not None:
+        Coder(codec).encode_jobs([request])
     fields = MessageToDict(request, preserving_proto_field_name=True)
     if request.codeq_trace_state:
         fields["tracestate"] = fields.pop("codeq_trace_state")
@@ -168,8 +182,11 @@ def _rest_json(value: Any) -> str:
         return json.dumps(value)
     if "mode" in value:
         value = {**value, "mode": value["mode"].removeprefix("SEQUENCE_MODE_").lower()}
-    fields = (
-        f'"{name.removesuffix("_json")}":{item if name.endswith("_json") else _rest_json(item)}'
-        for name, item in value.items()
-    )
-    return "{" + ",".join(fields) + "}"
+    return "{" + ",".join(_rest_field(name, item) for name, item in value.items()) + "}"
+
+
+def _rest_field(name: str, value: Any) -> str:
+    if not name.endswith("_json"):
+        return f'"{name}":{_rest_json(value)}'
+    name = name.removesuffix("_json")
+    return f'"encoded_{name}":{value[1:]}' if value.startswith(ENCODED_MARK) else f'"{name}":{value}'

@@ -40,6 +40,7 @@ export class Batches extends BatchesBase {
   async create(callback?: FollowUp, options: ChangeOptions = {}): Promise<string> {
     checkOptions("batches.create", options, changeOptionNames);
     const request = await callbackOf(callback);
+    await this.caller.coder?.encodeCallback(request, options.requestId);
     const { batchId } = await this.caller.change(options, (call, requestId) =>
       this.caller.stub(BatchService).createBatch({ ...request, requestId }, call),
     );

@@ -578,6 +578,7 @@ export class ClientBase extends WorkCalls {
       payloadJson: options.payload === undefined ? undefined : jsonText(options.payload, "payload"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
     };
+    await this.caller.coder?.encodeFor(request.jobId ?? "", request, options.requestId);
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).changeJob({ ...request, requestId }, call));
     return decodeChangedJob(response);
   }

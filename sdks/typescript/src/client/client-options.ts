@@ -2,6 +2,7 @@
 
 import type { Transport } from "@connectrpc/connect";
 import type { CallOptions, ChangeOptions } from "../core/calls.js";
+import type { Coder } from "../core/coder.js";
 import type { Backoff, RetryPolicy } from "../core/retry.js";
 import type { FrameRoutes } from "../transport/frames.js";
 import type { Connecting } from "../transport/node-transport.js";
@@ -32,6 +33,8 @@ export interface ClientOptions extends RetryOptions {
     warn: (message: string) => void;
     openEnqueuer: (policy: RetryPolicy) => Enqueuer | undefined;
   };
+  /** @internal Applies the option `codec` of `connect`. */
+  coder?: Coder | undefined;
   /** @internal True for the client of `validateOnly`, whose responses are empty. */
   isDryRun?: boolean;
   /** Called when the client is closed, so that the transport can close its connections. */

@@ -5,6 +5,7 @@ import { eventTypes } from "@corvo/gen/corvo/event-types.js";
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type CallOptions, type ChangeOptions, callOptionNames, changeOptionNames } from "../core/calls.js";
+import type { Owner } from "../core/coder.js";
 import type { JobId } from "../core/enqueued.js";
 import { CorvoError, reportDamaged, toCorvoError } from "../core/errors.js";
 import { jsonText } from "../core/json.js";
@@ -97,10 +98,33 @@ export class CorvoClient extends ClientBase {
    */
   async job<Result = unknown>(id: JobId<Result>, options: CallOptions = {}): Promise<JobInfo<Result>> {
     checkOptions("job", options, callOptionNames);
+    return this.decoded(await this.storedJob(id, options)) as Promise<JobInfo<Result>>;
+  }
+
+  /** @internal Returns what a codec may know about a job. */
+  ownerOf(id: string): Promise<Owner> {
+    return this.storedJob(id, {});
+  }
+
+  private async decoded(job: JobInfo): Promise<JobInfo> {
+    await this.coder?.decodeValues(job);
+    await this.coder?.decodeValues(job.undoing);
+    return job;
+  }
+
+  /**
+   * Returns the JSON text of an encoded value. Lists such as searches, schedules and iterations do not decode their values,
+   * so pass their `payloadJson` or `resultJson` here. A client without a codec returns the text unchanged.
+   */
+  async decode(json: string): Promise<string> {
+    return this.coder?.decode(json) ?? json;
+  }
+
+  private async storedJob(id: string, options: CallOptions): Promise<JobInfo> {
     const jobId = checkedText(id, "jobId");
     const { job } = await this.repeat(options, (call) => this.rpc.jobs.getJob({ jobId }, call));
     if (!job) throw new CorvoError(`job "${jobId}" not found`, { code: "not_found", reason: "NOT_FOUND" });
-    return decodeJobInfo(job) as JobInfo<Result>;
+    return decodeJobInfo(job);
   }
 
   /**
@@ -119,6 +143,7 @@ export class CorvoClient extends ClientBase {
       reportDamaged(damagedJobIds, options.onDamaged);
       found.push(...jobs.map(decodeJobInfo));
     }
+    await this.coder?.each(found, async (job) => void (await this.decoded(job)));
     return found;
   }
 
@@ -148,6 +173,7 @@ export class CorvoClient extends ClientBase {
       note: revision.note,
       holdId: holdId === undefined ? undefined : checkedText(notEmpty("holdId", holdId), "holdId"),
     };
+    await this.coder?.encodeFor(id, request, revision.requestId);
     await this.caller.change(revision, (call, requestId) => this.rpc.jobs.rejectJob({ ...request, requestId }, call));
   }
 
@@ -164,7 +190,9 @@ export class CorvoClient extends ClientBase {
   ): Promise<JobInfo<Result>> {
     checkOptions("finished", options, { signal: true });
     this.waiters ??= new JobWaiters(this.caller, this.life.signal);
-    return this.waiters.finished(checkedText(id, "jobId"), options.signal) as Promise<JobInfo<Result>>;
+    return this.decoded(await this.waiters.finished(checkedText(id, "jobId"), options.signal)) as Promise<
+      JobInfo<Result>
+    >;
   }
 
   /**
@@ -213,6 +241,7 @@ export class CorvoClient extends ClientBase {
       name: checkedText(name, "name"),
       valueJson: jsonText(value, "signal's value"),
     };
+    if (this.coder) await this.coder.encodeFor(id, request, options.requestId);
     const { jobId, step } = await this.caller.change(options, (call, requestId) =>
       this.caller.stub(StepService).signalJob({ ...request, requestId }, call),
     );
@@ -227,6 +256,7 @@ export class CorvoClient extends ClientBase {
     for (;;) {
       const page = await this.repeat(options, (call) => this.caller.stub(StepService).listSteps(request, call));
       if (page.restarted) records.clear();
+      await this.coder?.each([...page.steps, ...page.unreadSignals], (one) => this.coder!.decodeValues(one));
       for (const record of page.steps) records.set(record.name, record);
       if (!page.hasMore) return decodeSteps(records.values(), page.unreadSignals);
       request.cursor = page.cursor;

@@ -30,7 +30,7 @@ export type { Batches } from "./call-groups.js";
 export { CorvoClient } from "./client.js";
 export * from "./client-options.js";
 export type { CommitOptions, Committed } from "./commit.js";
-export { type OutboxRow, outbox } from "./outbox.js";
+export { type EncodingOutbox, type OutboxRow, outbox } from "./outbox.js";
 export type { AsyncTransaction, SyncTransaction } from "./outbox-transactions.js";
 export type { Schedules } from "./schedules.js";
 export type { FailedStatus, Heartbeat, ReleaseOptions } from "./work-calls.js";

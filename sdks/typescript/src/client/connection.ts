@@ -11,6 +11,7 @@ import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Caller, type CallOptions, newRequestId } from "../core/calls.js";
+import type { Coder } from "../core/coder.js";
 import { type CorvoError, cancelled } from "../core/errors.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { type Backoff, checkedMs, defaultBackoff, repeat } from "../core/retry.js";
@@ -23,6 +24,7 @@ const clientOptionNames: OptionNames<ClientOptions> = {
   ...retryOptionNames,
   transport: true,
   node: true,
+  coder: true,
   isDryRun: true,
   onClose: true,
 };
@@ -60,6 +62,8 @@ export class Connection {
     },
   };
   private readonly stubs = new Map<DescService, unknown>();
+  /** @internal Undefined unless the client has a codec. */
+  readonly coder: Coder | undefined;
   /** @internal How a worker sends its frames. */
   readonly routes: FrameRoutes;
   /** @internal */
@@ -77,6 +81,7 @@ export class Connection {
     checkOptions("backoff", options.backoff, { baseMs: true, capMs: true });
     const { transport } = options;
     const { stub } = this.caller;
+    this.coder = this.caller.coder = options.coder;
     this.rpc = {
       worker: stub(WorkerService),
       jobs: stub(JobService),

@@ -2,6 +2,8 @@
 
 import { setMaxListeners } from "node:events";
 import { readFileSync } from "node:fs";
+import type { Codec } from "../core/codec.js";
+import { Coder } from "../core/coder.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import type { RetryPolicy } from "../core/retry.js";
 import { probeLeader } from "../transport/leader-probe.js";
@@ -37,6 +39,11 @@ export interface ConnectOptions extends Credentials, RetryOptions {
    * the URLs that you gave it. Default: `CORVO_FOLLOW_LEADER`, or else true.
    */
   followLeader?: boolean;
+  /**
+   * Encodes payloads, results, checkpoints, the results of steps and signals, for example with `encryption()`. The codecs of
+   * a list encode in its order. Workers use the codec of their client.
+   */
+  codec?: Codec | readonly Codec[];
 }
 
 const connectOptionNames: OptionNames<ConnectOptions> = {
@@ -44,6 +51,7 @@ const connectOptionNames: OptionNames<ConnectOptions> = {
   tls: true,
   transport: true,
   followLeader: true,
+  codec: true,
   ...credentialNames,
   ...retryOptionNames,
 };
@@ -67,6 +75,7 @@ export function connect(options: ConnectOptions = {}): CorvoClient {
     apiKey: options.apiKey ?? env.CORVO_API_KEY,
     namespace: options.namespace ?? env.CORVO_NAMESPACE,
   };
+  const coder = options.codec === undefined ? undefined : new Coder(options.codec, (id) => client.ownerOf(id));
   const follows = choice("followLeader", options.followLeader, "CORVO_FOLLOW_LEADER", [true, false]);
   const { routes, close } = openTransport(connecting, { probeLeader: follows ? probeLeader : undefined });
   const openEnqueuer = (policy: RetryPolicy): Enqueuer | undefined => {
@@ -78,7 +87,17 @@ export function connect(options: ConnectOptions = {}): CorvoClient {
   const warn = (message: string) => process.emitWarning(message, "CorvoWarning");
   const node = { connecting, routes, openEnqueuer, warn };
   const { requestTimeoutMs, tries, backoff } = options;
-  return new CorvoClient({ requestTimeoutMs, tries, backoff, transport: routes.transport, node, onClose: close });
+  const { transport } = routes;
+  const client: CorvoClient = new CorvoClient({
+    requestTimeoutMs,
+    tries,
+    backoff,
+    transport,
+    node,
+    coder,
+    onClose: close,
+  });
+  return client;
 }
 
 /** Returns the option, or else the variable, or else the first of the allowed values. */

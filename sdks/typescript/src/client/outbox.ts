@@ -2,10 +2,13 @@
 // `corvo outbox relay` moves committed rows to Corvo.
 import { type JsonValue, toJson } from "@bufbuild/protobuf";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { isEncoded } from "../core/codec.js";
+import type { Coder } from "../core/coder.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
 import type { EnqueueOptions } from "../jobs/job-options.gen.js";
 import { applySchema, enqueueRequest } from "../jobs/requests.js";
 import { traced } from "../jobs/trace.js";
+import type { CorvoClient } from "./client.js";
 import {
   type AsyncTransaction,
   assertOpen,
@@ -53,17 +56,41 @@ function add(tx: AsyncTransaction | SyncTransaction, ...job: JobArguments<unknow
  * job's schema must not be asynchronous.
  */
 function row<Payload>(...job: JobArguments<Payload>): OutboxRow {
-  const values = build(...job);
+  const values = build(job);
   if (!(values instanceof Promise)) return values;
   values.catch(() => {});
   throw new TypeError("The job's schema is asynchronous, but outbox.row and SQLite transactions cannot wait for it.");
 }
 
-/** Enqueues jobs in a transaction of your own database, so that a job exists only if the transaction commits. */
-export const outbox = { add, row };
+/**
+ * Enqueues jobs in a transaction of your own database, so that a job exists only if the transaction commits. It applies no
+ * codec, so use `outbox.encodedBy(client)` if you have one.
+ */
+export const outbox = { add, row, encodedBy };
 
-async function addAsync(job: JobArguments<unknown>, transaction: Transaction) {
-  const built = build(...job);
+/** What `outbox.encodedBy` returns. */
+export interface EncodingOutbox {
+  /** Like `outbox.add`. A SQLite transaction cannot wait for a codec, so use `row` before you open one. */
+  add<Payload>(tx: AsyncTransaction, ...job: JobArguments<Payload>): Promise<string>;
+  /** Like `outbox.row`, but asynchronous. */
+  row<Payload>(...job: JobArguments<Payload>): Promise<OutboxRow>;
+}
+
+/** Returns an outbox that encodes jobs with a client's codec. It sends no request through that client. */
+function encodedBy({ coder }: CorvoClient): EncodingOutbox {
+  return {
+    add(tx, ...job) {
+      const transaction = transactionOf(tx);
+      assertOpen(transaction);
+      if (!transaction.isSync) return addAsync(job, transaction, coder);
+      throw new TypeError("A SQLite transaction cannot wait for a codec. Await row() before it, and insert that.");
+    },
+    row: async (...job) => build(job, coder),
+  };
+}
+
+async function addAsync(job: JobArguments<unknown>, transaction: Transaction, coder?: Coder) {
+  const built = build(job, coder);
   // Without an asynchronous schema, the row is inserted before the caller can go on to commit.
   const values = built instanceof Promise ? await built : built;
   assertOpen(transaction); // It may have ended during the validation.
@@ -78,8 +105,11 @@ function addSync(job: JobArguments<unknown>, transaction: Transaction): string {
   return values.key;
 }
 
-/** Builds a row from the request that `enqueue` would send. It is a promise only if the schema is asynchronous. */
-function build(job: AnyJob, payload: unknown, options: EnqueueOptions = {}): OutboxRow | Promise<OutboxRow> {
+/** Builds a row from the request that `enqueue` would send. It is a promise only with a codec or an asynchronous schema. */
+function build(
+  [job, payload, options = {}]: [AnyJob, unknown, EnqueueOptions?],
+  coder?: Coder,
+): OutboxRow | Promise<OutboxRow> {
   const request = enqueueRequest(job, payload, options);
   if (request.requestId !== "")
     throw new RangeError("The requestId option cannot be used in an outbox. Use idempotencyKey instead.");
@@ -89,6 +119,7 @@ function build(job: AnyJob, payload: unknown, options: EnqueueOptions = {}): Out
     job: restJson(toJson(EnqueueRequestSchema, request, { useProtoFieldName: true })),
   });
   const validation = applySchema(job, request);
+  if (coder) return Promise.resolve(validation).then(() => coder.encodeJobs([request]).then(values));
   return validation ? Promise.resolve(validation).then(values) : values();
 }
 
@@ -104,8 +135,12 @@ function restJson(value: JsonValue, field?: string): string {
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
   const fields = Object.entries(value).map(([name, item]) =>
     name.endsWith("_json")
-      ? `"${name.slice(0, -"_json".length)}":${item}`
+      ? jsonField(name.slice(0, -"_json".length), String(item))
       : `"${restName(name)}":${restJson(item, name)}`,
   );
   return `{${fields.join(",")}}`;
+}
+
+function jsonField(name: string, text: string): string {
+  return isEncoded(text) ? `"encoded_${name}":${text.slice(1)}` : `"${name}":${text}`;
 }

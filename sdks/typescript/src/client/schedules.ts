@@ -28,6 +28,7 @@ export class Schedules extends SchedulesBase {
   ): Promise<{ id: string; replaced: boolean }> {
     checkOptions("a schedule", options, { ...scheduleOptionNames, ...changeOptionNames });
     const request = await scheduleRequest(name, cron, job, payload, options);
+    await this.caller.coder?.encodeJobs([request.job], name);
     const { id, replaced } = await this.caller.change(options, (o, requestId) =>
       this.caller.stub(ScheduleService).putSchedule({ ...request, requestId }, o),
     );
@@ -39,6 +40,7 @@ export class Schedules extends SchedulesBase {
     request: { name: string; schedules: Awaited<ReturnType<typeof scheduleRequest>>[] },
     options: CallOptions,
   ): Promise<{ repeatAfterMs: number }> {
+    await this.caller.coder?.each(request.schedules, ({ job, name }) => this.caller.coder!.encodeJobs([job], name));
     const declaration = { ...request, allowEmpty: true };
     return this.caller.read(options, (o) => this.caller.stub(ScheduleService).declareSchedules(declaration, o));
   }

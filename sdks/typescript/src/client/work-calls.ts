@@ -110,6 +110,7 @@ export class WorkCalls extends Connection {
     const checking = checked(job, request);
     if (checking) await checking;
     if (isTracing()) traced([request]);
+    if (this.coder) await this.coder.encodeValues(request, request, request.requestId);
     const { signal } = options;
     const timeoutMs = this.limitMs(options.requestTimeoutMs);
     if (this.enqueuer && canShareFrame(request)) {
@@ -151,6 +152,7 @@ export class WorkCalls extends Connection {
     checkOptions("enqueueBatch", options, changeOptionNames);
     const requests = traced(await checkedRequests(jobs));
     const batch = await callbackOf(callback);
+    await this.coder?.encodeCallback(batch, options.requestId);
     if (requests.length > 0) {
       const answer = await this.addAll(requests, batch, options);
       return { batchId: answer.batchId, jobs: enqueuedOf(answer) };
@@ -172,6 +174,7 @@ export class WorkCalls extends Connection {
   };
 
   private async addAll(jobs: EnqueueRequest[], batch: CallbackFields | undefined, options: ChangeOptions) {
+    if (this.coder) await this.coder.encodeJobs(jobs, options.requestId);
     checkJobsFit(jobs);
     const request = { jobs, batch, requestId: options.requestId ?? newRequestId() };
     return this.repeat(options, (o) => this.rpc.worker.enqueueBatch(request, o).then(this.withIds));
@@ -180,7 +183,7 @@ export class WorkCalls extends Connection {
   /**
    * Leases up to `count` jobs, for applications that do not use `Worker`. It waits up to `waitMs` for a job, and
    * returns an empty list if none arrives. Finish each job with `ack`, `fail` or `release`, and renew long leases with
-   * `heartbeat`.
+   * `heartbeat`. A job that the client's codec cannot decode fails its attempt, and is left out.
    */
   async fetch<Payload = unknown>(
     queues: readonly string[],
@@ -196,6 +199,7 @@ export class WorkCalls extends Connection {
       hostname: options.hostname ?? "",
       leaseDuration: Math.ceil(leaseSeconds),
       count: options.count ?? 1,
+      canDecode: this.coder !== undefined,
       requestId: newRequestId(),
     };
     const longestMs = Math.min(60_000, request.leaseDuration * 1000);
@@ -212,7 +216,15 @@ export class WorkCalls extends Connection {
         throw thrown;
       });
     });
-    return answer.jobs.map((job) => new FetchedJob<Payload>(job));
+    const undecodable = new Set<unknown>();
+    await this.coder?.each(answer.jobs, (job) =>
+      this.coder!.decodeFetched(job).catch(async ({ message }: Error) => {
+        undecodable.add(job);
+        // If the report is lost, the lease expires instead.
+        await this.fail(job.jobId, message, { fence: Number(job.fence) }).catch(() => {});
+      }),
+    );
+    return answer.jobs.filter((job) => !undecodable.has(job)).map((job) => new FetchedJob<Payload>(job));
   }
 
   /**
@@ -250,6 +262,7 @@ export class WorkCalls extends Connection {
       stepStatus: options.exitChain ? "exit" : "",
       requestId: options.requestId ?? newRequestId(),
     };
+    if (this.coder) await this.coder.encodeFor(id, request, request.requestId);
     const { state, holdReason } = await sendResult(request, (sent) =>
       this.repeat(options, (o) => this.rpc.worker.ack(sent, o)),
     );
@@ -305,6 +318,7 @@ export class WorkCalls extends Connection {
   ): Promise<Committed> {
     checkOptions("commit", commit, commitNames);
     const request = await commitRequest(id, commit);
+    if (this.coder) await this.coder.encodeFor(id, request, request.requestId);
     checkJobsFit(request.jobs);
     const answer = await sendResult(request, (sent) => this.repeat(commit, (o) => this.rpc.worker.commit(sent, o)));
     return { state: answer.state as Committed["state"], jobIds: answer.jobIds };
@@ -325,6 +339,7 @@ export class WorkCalls extends Connection {
       fence: BigInt(options.fence ?? 0),
       requestId: options.requestId ?? newRequestId(),
     };
+    if (this.coder) await this.coder.encodeFor(id, request, request.requestId);
     await this.repeat(options, (o) => this.rpc.worker.release(request, o));
   }
 
@@ -358,6 +373,7 @@ export class WorkCalls extends Connection {
         },
       ] as const;
     });
+    if (this.coder) await this.coder.each(updates, ([id, update]) => this.coder!.encodeFor(id, update));
     const all: HeartbeatResult = { jobs: new Map(), order: "" };
     for (const some of split(updates, updates.map(bytesAtMost), heartbeatsPerCall, messageBytesMax / 2)) {
       const request = { jobs: Object.fromEntries(some), worker: options.worker };

@@ -2,6 +2,7 @@
 // retries safe.
 import type { DescService } from "@bufbuild/protobuf";
 import type { Client, CallOptions as WireOptions } from "@connectrpc/connect";
+import type { Coder } from "./coder.js";
 import type { OptionNames } from "./option-names.js";
 
 /** The options that every call accepts. */
@@ -28,6 +29,8 @@ export const changeOptionNames: OptionNames<ChangeOptions> = { ...callOptionName
 
 /** Sends requests with the client's retry policy. */
 export interface Caller {
+  /** @internal Undefined unless the client has a codec. */
+  coder?: Coder | undefined;
   /** Returns the generated Connect client of a service. */
   stub<Service extends DescService>(service: Service): Client<Service>;
   /** Runs a call that is safe to retry as it is. */

@@ -11,7 +11,8 @@ export interface ErrorFacts {
   /**
    * A stable identifier that your code can test, such as `NOT_FOUND` or `STALE_FENCE`. Most reasons come from the
    * server. The SDK adds `UNAVAILABLE` (no response), `TIMEOUT`, `CANCELLED` (your signal was aborted or the client was
-   * closed), `LEASE_LOST`, `SHUTDOWN`, `SUSPENDED`, `INTERRUPTED`, `JOB_FAILED` and `RESULT_NOT_STORED`.
+   * closed), `LEASE_LOST`, `SHUTDOWN`, `SUSPENDED`, `INTERRUPTED`, `JOB_FAILED`, `RESULT_NOT_STORED` and
+   * `CODEC_FAILED`.
    */
   reason: string;
   /** The invalid field as the request names it, such as `jobs[3].queue`. */

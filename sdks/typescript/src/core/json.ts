@@ -1,5 +1,7 @@
 // JSON for payloads, results and checkpoints. JavaScript's own functions change some values without saying so, and
 // these reject such values instead.
+
+import { isEncoded } from "./codec.js";
 import { CorvoError } from "./errors.js";
 import { isAboutBigInt } from "./foreign-errors.js";
 
@@ -103,6 +105,11 @@ export function objectText(value: unknown, field: string): string {
 
 /** Parses JSON that a program in another language may have written. Throws a `RangeError` if an integer would be rounded. */
 export function parseExactly(text: string, what: string): unknown {
+  if (isEncoded(text))
+    throw new CorvoError(`The ${what} is encoded. Pass its codec to connect().`, {
+      code: "failed_precondition",
+      reason: "CODEC_FAILED",
+    });
   return parseWithIntegers(text, (digits) => {
     throw new RangeError(
       `The ${what} contains the integer ${digits.slice(0, 40)}, which JavaScript would round. Send it as a string.`,

@@ -2,6 +2,7 @@
 // these functions, as tools/protogen/sdk/codecs.mjs specifies, and so does hand-written code.
 import type { DescEnum } from "@bufbuild/protobuf";
 import type { ApprovalPolicy } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { isEncoded } from "../core/codec.js";
 import { parseWithBigInts } from "../core/json.js";
 import { checkedChoice } from "../core/option-names.js";
 import { closest } from "../core/similar.js";
@@ -151,6 +152,7 @@ export function timeInId(id: string): Date {
 
 /** Parses JSON text. The API uses an empty string for a missing value, for which this returns `empty`. */
 export function parseJson(text: string, empty?: unknown): unknown {
+  if (isEncoded(text)) return undefined;
   return text === "" ? empty : parseWithBigInts(text);
 }
 

@@ -1472,6 +1472,7 @@ export function decodeFoundJobs(message: searchPb.SearchJobsResponse): FoundJobs
     partial: message.partial,
     logIndex: Number(message.logIndex),
     damagedJobIds: message.damagedJobIds.map((item) => item),
+    skippedEncoded: message.skippedEncoded,
   };
 }
 

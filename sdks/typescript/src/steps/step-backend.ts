@@ -136,7 +136,7 @@ export class StepBackend {
     return this.retry(() => call({ signal: this.stopped, timeoutMs: requestTimeoutMs }), isTransient);
   }
 
-  private async retry<T>(call: () => Promise<T>, mayRetry: (error: CorvoError) => boolean): Promise<T> {
+  async retry<T>(call: () => Promise<T>, mayRetry: (error: CorvoError) => boolean): Promise<T> {
     for (let failures = 0; ; failures++) {
       try {
         return await call();

@@ -131,9 +131,13 @@ export class StepFunction {
     try {
       const returned = jsonText(result, "result");
       const resultJson = schema ? await outputJson(schema, parseJson(returned), "result") : returned;
+      const ending = { resultJson };
+      if (this.host.backend.client.coder) await this.host.encode(ending);
       this.resultJson = resultJson;
-      return { resultJson };
+      return ending;
     } catch (thrown) {
+      // The codec is retried until the job is taken away, which is no mistake of the handler.
+      if (thrown instanceof CorvoError && thrown.reason === "CODEC_FAILED") return { error: thrown.message };
       const message = `The function of step "${this.start.name}" has run, but its result cannot be stored. ${describe(thrown).error}`;
       return new Mistake("INVALID_STEP", message);
     }

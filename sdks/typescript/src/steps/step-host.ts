@@ -19,6 +19,7 @@ export interface StepHost extends HasOutput {
   readonly limitReports: LimitReport[] | undefined;
   jobOf(branch: Branch): unknown;
   askOnError(thrown: unknown): Promise<unknown>;
+  encode(values: { resultJson?: string }): Promise<void>;
   flushReports(): Promise<unknown> | undefined;
   notePause(ending: Ending): void;
   lose(): void;

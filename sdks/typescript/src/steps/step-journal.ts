@@ -9,6 +9,8 @@ import {
   StepState,
   type StepUpdateResult,
 } from "@corvo/gen/corvo/v1/step_pb.js";
+import { isEncoded } from "../core/codec.js";
+import { type Coder, withoutCodec } from "../core/coder.js";
 import { CorvoError } from "../core/errors.js";
 import { itemBytesMin, takeBatch, totalBytes } from "../transport/batcher.js";
 import { bytesAtMost } from "../transport/message-size.js";
@@ -58,6 +60,8 @@ export class Journal {
     const hasFields = starts.some(({ fingerprintFields }) => fingerprintFields);
     if (hasFields && !(await this.host.backend.supports("fingerprint_fields")))
       for (const start of starts) start.fingerprintFields = "";
+    const { coder } = this.host.backend.client;
+    if (coder) await coder.each(starts, (start) => this.encode(coder, start));
     this.isPaid ||= this.finishes.some(({ usage }) => usage) || starts.some(({ reserveUsd }) => reserveUsd);
     const queued = [...this.finishes, ...starts];
     const first = queued.slice(0, this.isPaid ? paidStepsMax : stepsMax);
@@ -86,6 +90,7 @@ export class Journal {
     const reply = await host.backend.write(update, bytes, isWanted);
     // The records of a parked job are not needed, and may already belong to its next execution.
     if (update.park || reply.action === StepAction.LEASE_LOST) return reply;
+    if (reply.steps.some(hasEncoded)) await this.decode(reply.steps);
     this.apply(reply, reply.tracedVersion);
     if (reply.hasMore && reply.action === StepAction.UNSPECIFIED) {
       await this.list(reply.tracedVersion);
@@ -105,9 +110,29 @@ export class Journal {
           throw new CorvoError("The job's steps were replaced.", { code: "aborted", reason: "BEHIND" });
         this.records = new Records();
       }
+      await this.decode(page.steps);
       this.apply(page, tracedVersion);
       hasMore = page.hasMore;
     }
+  }
+
+  /** A fingerprint would let anyone guess a short input. Those of waits and questions come from texts that stay readable. */
+  private async encode(coder: Coder, start: Start): Promise<void> {
+    const { job } = this.host;
+    const added = start.child ?? start.undo;
+    if (added) await coder.encodeJobs([added], undefined, job);
+    if (start.wait) return;
+    start.fingerprint &&= await coder.encode(start.fingerprint, job);
+    start.fingerprintFields &&= await coder.encode(start.fingerprintFields, job);
+  }
+
+  private decode(records: StepRecord[]): Promise<void> {
+    const coder = this.host.backend.client.coder ?? withoutCodec;
+    return coder.each(records.filter(hasEncoded), async (record) => {
+      await coder.decodeValues(record);
+      record.fingerprint = await coder.decode(record.fingerprint);
+      record.fingerprintFields = await coder.decode(record.fingerprintFields);
+    });
   }
 
   private apply(changes: Changes, tracedVersion: number | undefined): void {
@@ -123,4 +148,8 @@ export class Journal {
 
 export function hasOutcome(record: StepRecord | undefined): boolean {
   return record?.state === StepState.COMPLETED || record?.state === StepState.FAILED;
+}
+
+function hasEncoded({ resultJson, fingerprint, fingerprintFields }: StepRecord): boolean {
+  return isEncoded(resultJson) || isEncoded(fingerprint) || isEncoded(fingerprintFields);
 }

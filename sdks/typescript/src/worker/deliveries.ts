@@ -6,6 +6,7 @@ import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { CorvoClient } from "../client/client.js";
 import type { ReleaseOptions } from "../client/work-calls.js";
 import { newRequestId } from "../core/calls.js";
+import type { Coder } from "../core/coder.js";
 import { CorvoError, isAboutContent, isLeaseLost, toCorvoError } from "../core/errors.js";
 import { InFlight } from "../core/in-flight.js";
 import { scopes } from "../core/job-scope.js";
@@ -20,6 +21,7 @@ import { attempt } from "./attempt.js";
 import { Delivery, type DeliveryListener } from "./delivery.js";
 import { type Handlers, lacksFlow } from "./handlers.js";
 import type { WorkerCounters } from "./health.js";
+import type { Handling } from "./job-context.js";
 import type { LeaseKeeper } from "./lease-keeper.js";
 import type { Middleware } from "./middleware.js";
 import { Prefetch } from "./prefetch.js";
@@ -82,7 +84,12 @@ export class Deliveries {
     this.concurrency = worker.options.concurrency;
     this.prefetch = new Prefetch(worker.options.concurrency, worker.options.prefetch);
     this.backend = new StepBackend(worker.client, this.over.signal, (error, retryInMs) =>
-      worker.emit({ type: "connection_lost", during: "steps", error, retryInMs }),
+      worker.emit({
+        type: "connection_lost",
+        during: error.reason === "CODEC_FAILED" ? "codec" : "steps",
+        error,
+        retryInMs,
+      }),
     );
     this.backend.stuckGraceMs = worker.options.stuckGraceMs;
     setMaxListeners(0, this.over.signal); // every report listens
@@ -203,12 +210,7 @@ export class Deliveries {
 
   /** Runs one attempt. Never rejects. */
   private async work(delivery: Delivery): Promise<void> {
-    this.worker.emit({ type: "started", job: delivery.job });
     const handling = this.worker.handlings.get(delivery.job.queue);
-    if (handling?.withFlow && lacksFlow(delivery.job, handling.withFlow)) {
-      handling.withFlow = undefined;
-      this.worker.emit({ type: "flow_missing", job: delivery.job });
-    }
     const timeoutMs = handling?.timeoutMs;
     const { timeLimitMs } = delivery.job;
     if (timeLimitMs > 0 && timeLimitMs <= (timeoutMs ?? timeLimitMs))
@@ -217,13 +219,35 @@ export class Deliveries {
       delivery.timer = setTimeout(() => delivery.askToStop("handler_timeout"), timeoutMs);
     const startMs = performance.now();
     delivery.hasSlot = true;
-    const verdict = await attempt(delivery, handling, this.worker.middleware);
+    const { coder } = this.worker.client;
+    const verdict = await (coder ? this.attemptWith(coder, delivery, handling) : this.attempt(delivery, handling));
     const nowMs = performance.now();
     this.prefetch.recordHandler(nowMs - startMs);
     if (delivery.timer) clearTimeout(delivery.timer);
     if (!delivery.hasSlot) return this.worker.counters.set("stuck", --this.stuck);
     this.freeSlot(delivery, verdict);
     if (nowMs - this.turnStartMs < turnMsMax && !this.isNextLarge) this.fillSlots(nowMs);
+  }
+
+  private attempt(delivery: Delivery, handling: Handling | undefined): Promise<Verdict> {
+    this.worker.emit({ type: "started", job: delivery.job });
+    if (handling?.withFlow && lacksFlow(delivery.job, handling.withFlow)) {
+      handling.withFlow = undefined;
+      this.worker.emit({ type: "flow_missing", job: delivery.job });
+    }
+    return attempt(delivery, handling, this.worker.middleware);
+  }
+
+  /** Decodes the job before its attempt, and encodes what the attempt reports. */
+  private async attemptWith(coder: Coder, delivery: Delivery, handling: Handling | undefined): Promise<Verdict> {
+    try {
+      await delivery.decode(coder);
+      const verdict = await this.attempt(delivery, handling);
+      if (verdict.call === "ack" && !delivery.acknowledged) await delivery.encode(verdict.fields);
+      return verdict;
+    } catch (thrown) {
+      return { call: "fail", thrown, how: {} };
+    }
   }
 
   private freeSlot(delivery: Delivery, verdict: Verdict): void {
@@ -313,8 +337,9 @@ export class Deliveries {
       );
       this.forget(delivery, { type: how.cancel ? "cancelled" : "released", job });
     } catch (cause) {
-      // The checkpoint cannot be serialized, or is too large.
-      if (!(cause instanceof CorvoError) || isAboutContent(cause)) return this.fail(delivery, cause);
+      // The checkpoint cannot be serialized or encoded, or is too large.
+      if (!(cause instanceof CorvoError) || isAboutContent(cause) || cause.reason === "CODEC_FAILED")
+        return this.fail(delivery, cause);
       if (delivery.stopCause && isLeaseLost(cause)) return this.forget(delivery);
       this.forget(delivery, { type: "release_refused", job, cause });
     }

@@ -2,8 +2,10 @@
 
 import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { CommitOptions, Committed } from "../client/commit.js";
+import type { Coder } from "../core/coder.js";
 import { CorvoError, isLeaseLost } from "../core/errors.js";
 import { currentStep } from "../core/job-scope.js";
+import { decodeUndoing } from "../gen/converters.gen.js";
 import type { Usage } from "../jobs/agent.js";
 import { describe } from "../jobs/failure.js";
 import type { LeaseStatus, StopCause } from "../jobs/heartbeat-result.js";
@@ -75,6 +77,25 @@ export class Delivery implements Holder, StepHost {
     readonly fetchedAtMs = 0,
   ) {
     this.job = new RunningJob(leased, this);
+  }
+
+  // The codec.
+
+  /** Replaces the job's encoded values. Call it before anything has read them. */
+  async decode(coder: Coder): Promise<void> {
+    await coder.decodeFetched(this.leased);
+    const { payloadJson, checkpointJson, undoing } = this.leased;
+    Object.assign(this.job, { payloadJson, checkpointJson, undoing: undoing && decodeUndoing(undoing) });
+  }
+
+  /** Encodes the result of work that is done. Another attempt would repeat that work, so it is retried while the lease lasts. */
+  async encode(values: { resultJson?: string }): Promise<void> {
+    const { coder } = this.backend.client;
+    if (!coder) return;
+    await this.backend.retry(
+      () => coder.encodeValues(values, this.job),
+      () => !this.lostBy && !this.isWithdrawn,
+    );
   }
 
   // The handler.

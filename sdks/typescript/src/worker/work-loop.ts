@@ -194,6 +194,7 @@ export class WorkLoop {
     if (fetches) {
       this.queues.fill(request);
       request.hostname = hostname;
+      if (this.worker.client.coder) request.canDecode = true;
       request.leaseDuration = Math.ceil(leaseSeconds);
       request.stopGraceMs = Math.min(Math.ceil(stuckGraceMs), stopGraceMsMax);
       request.fetchCount = Math.min(this.deliveries.room(), fetchCountMax);

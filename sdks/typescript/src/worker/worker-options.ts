@@ -173,10 +173,10 @@ export type WorkerEvent =
    * The worker obeys automatically.
    */
   | { type: "ordered"; order: WorkerOrder }
-  /** A request to the server has failed, and will be retried after `retryInMs`. */
+  /** A request to the server, or the encoding of a result, has failed, and will be retried after `retryInMs`. */
   | {
       type: "connection_lost";
-      during: "fetch" | "ack" | "heartbeat" | "schedules" | "steps";
+      during: "fetch" | "ack" | "heartbeat" | "schedules" | "steps" | "codec";
       error: CorvoError;
       retryInMs: number;
     };

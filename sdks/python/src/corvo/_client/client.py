@@ -6,11 +6,16 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Any, Literal, Self, Unpack, get_args, overload
 
+from .._core.codecs import Codec
+from .._core.coder import Coder
 from .._core.conversions import Duration, one_of, seconds, whole
+from .._core.errors import error_of
 from .._core.foreign_errors import DEFAULT_URL
+from .._core.payload import ENCODED_MARK
 from .._gen.types_gen import JobInfo
 from .._jobs.job import JobDefinition
 from .._jobs.job_options_gen import EnqueueOptions
+from .._transport.coding import Coding
 from .._transport.connection import Connection
 from .._transport.servers import Servers, Tls, addresses
 from .._transport.wire import Awaiting, Blocking
@@ -135,6 +140,7 @@ class Client(WorkCalls, JobCalls, StepCalls):
         info: JobInfo = await self.finished(added.id, None if isinstance(job, str) else job, timeout=timeout)
         if info.state != "completed" or info.result_error:
             raise JobFailedError(info)
+        _require_plain_result(info)
         return info.result
 
     async def finished[Result = Any](
@@ -155,8 +161,15 @@ class Client(WorkCalls, JobCalls, StepCalls):
         longest = None if timeout is None else seconds("timeout", timeout)
         info = await self._job_waiters.finished(self._connection, job_id, longest)
         if job and info.state == "completed" and not info.result_error:
+            _require_plain_result(info)
             return replace(info, result=job.result.decode(info.result_json or "null"))
         return info
+
+
+def _require_plain_result(job: JobInfo) -> None:
+    if job.result_json.startswith(ENCODED_MARK):
+        message = f"the result of job {job.id} is encoded; pass its codec to connect()"
+        raise error_of(message, reason="CODEC_FAILED", code="failed_precondition")
 
 
 def _variable(name: str, default: str, *others: str) -> str:
@@ -175,6 +188,7 @@ def connection(
     tls: Tls | None,
     transport: Transport | None,
     follow_leader: bool | None,
+    codec: Codec | Sequence[Codec] | None,
 ) -> Connection:
     """Validates the options, and fills in defaults from the environment. Raises `ValueError` for an invalid option."""
     if follow_leader is None:
@@ -195,6 +209,7 @@ def connection(
         api_key=api_key or os.environ.get("CORVO_API_KEY"),
         namespace=namespace,
         bearer_token=bearer_token,
+        coding=None if codec is None else Coding(Coder(codec)),
     )
 
 
@@ -209,6 +224,7 @@ def connect(
     tls: Tls | None = None,
     transport: Transport | None = None,
     follow_leader: bool | None = None,
+    codec: Codec | Sequence[Codec] | None = None,
 ) -> Client:
     """Returns an asynchronous client. It does not contact the server until the first call.
 
@@ -228,6 +244,8 @@ def connect(
             `http1`, it never switches. Default: `CORVO_TRANSPORT`, else `auto`.
         follow_leader: Whether to move to the cluster's leader when a node names it and it is reachable. Turn it off to
             keep all calls at `url`, for example at a load balancer. Default: `CORVO_FOLLOW_LEADER`, else true.
+        codec: Encodes payloads, results, checkpoints, the results of steps and signals, for example with `encryption`.
+            The codecs of a list encode in its order. Workers use the codec of their client.
     """
     return Client(
         connection(
@@ -241,5 +259,6 @@ def connect(
             tls=tls,
             transport=transport,
             follow_leader=follow_leader,
+            codec=codec,
         )
     )

@@ -67,6 +67,8 @@ class EnqueueCalls(Calls):
             ValueError, TypeError: An argument is invalid, and nothing was sent.
         """
         request = enqueue_request(job, payload, options)
+        if self._connection.coding:
+            await self._connection.encode(request)
         check_jobs_fit([request])
         if isinstance(self._connection.wire, Awaiting) and not self._connection.validate_only:
             return await self._mergers.get().enqueue(request)
@@ -86,9 +88,13 @@ class EnqueueCalls(Calls):
         requests = [job._request for job in jobs]
         if not requests:
             return []
-        check_jobs_fit(requests)
         request = pb.EnqueueBatchRequest(jobs=requests, request_id=request_id or new_request_id())
-        return _enqueued(await self._connection.call(request, pb.EnqueueBatchResponse))
+        return _enqueued(await self._add_all(request))
+
+    async def _add_all(self, request: pb.EnqueueBatchRequest) -> pb.EnqueueBatchResponse:
+        await self._connection.encode(request)
+        check_jobs_fit(request.jobs)
+        return await self._connection.call(request, pb.EnqueueBatchResponse)
 
     async def enqueue_batch(
         self, jobs: Iterable[NewJob], callback: Callback | None = None, *, request_id: str | None = None
@@ -98,13 +104,12 @@ class EnqueueCalls(Calls):
         The list has the same limits as in `enqueue_many`. To fill a larger batch, use `client.batches.create`.
         """
         requests = [job._request for job in jobs]
-        check_jobs_fit(requests)
         key = request_id or new_request_id()
         words = callback_fields(callback)
         if requests:
             batch = pb.BatchCallback(**words)
             request = pb.EnqueueBatchRequest(jobs=requests, batch=batch, request_id=key)
-            answer = await self._connection.call(request, pb.EnqueueBatchResponse)
+            answer = await self._add_all(request)
             return Batch(answer.batch_id, _enqueued(answer))
         create = batch_pb2.CreateBatchRequest(**words, request_id=key)  # The server takes no empty list.
         batch_id = (await self._connection.call(create, batch_pb2.CreateBatchResponse)).batch_id

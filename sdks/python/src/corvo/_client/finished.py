@@ -144,7 +144,11 @@ class JobWaiters:
         finally:
             with lock:
                 group.waiters.pop(waiter, None)
-        return decode_job_info(waiter.result()) if waiter.done() else await _after_timeout(connection, job_id)
+        if not waiter.done():
+            return await _after_timeout(connection, job_id)
+        if coding := connection.coding:
+            await coding.run(connection.wire, coding.coder.decode_values, [waiter.result()])
+        return decode_job_info(waiter.result())
 
     def close(self) -> None:
         """Ends all waits at once, even while their calls pause between two tries."""

@@ -49,6 +49,15 @@ class JobCalls(ClientBase):
             found.extend(map(decode_job_info, answer.jobs))
         return found
 
+    async def decode(self, json_text: str) -> str:
+        """Returns the JSON text of an encoded value. A client without a codec returns the text unchanged.
+
+        Lists such as searches, schedules and iterations do not decode their values, so pass their `payload_json` or
+        `result_json` here.
+        """
+        coding = self._connection.coding
+        return await coding.run(self._connection.wire, coding.coder.decode, json_text) if coding else json_text
+
     async def revise(
         self,
         job_id: str,

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Self
 
+from .._core.codecs import Codec
 from .._core.conversions import Duration
 from .._transport.servers import Tls
 from .client import Client, Transport, connection
@@ -30,6 +31,7 @@ def connect_sync(
     tls: Tls | None = None,
     transport: Transport | None = None,
     follow_leader: bool | None = None,
+    codec: Codec | Sequence[Codec] | None = None,
 ) -> SyncClient:
     """Returns a synchronous client, for Django, Flask and scripts. It takes the same arguments as `connect`."""
     return SyncClient(
@@ -45,6 +47,7 @@ def connect_sync(
                 tls=tls,
                 transport=transport,
                 follow_leader=follow_leader,
+                codec=codec,
             )
         )
     )

@@ -324,7 +324,8 @@ class SyncClientCalls(SyncClientBase):
     def fetch(self, queues: Sequence[str | JobDefinition[Any, Any]], *, count: int=1, lease: Duration=60, wait: Duration=20, worker_id: str='', hostname: str='') -> list[FetchedJob[Any]]:
         """Leases jobs, for applications that do not use `Worker`. Returns an empty list if no job arrives in time.
 
-        Finish each job with `ack`, `fail` or `release`, and renew long leases with `heartbeat`.
+        Finish each job with `ack`, `fail` or `release`, and renew long leases with `heartbeat`. A job that the client's
+        codec cannot decode fails its attempt, and is left out.
 
         Args:
             queues: Up to 100 queues, which the server tries in this order.
@@ -437,6 +438,14 @@ class SyncClientCalls(SyncClientBase):
         they cause a `DATA_LOST` error.
         """
         return run(self._calls.jobs(job_ids, on_damaged=on_damaged))
+
+    def decode(self, json_text: str) -> str:
+        """Returns the JSON text of an encoded value. A client without a codec returns the text unchanged.
+
+        Lists such as searches, schedules and iterations do not decode their values, so pass their `payload_json` or
+        `result_json` here.
+        """
+        return run(self._calls.decode(json_text))
 
     def revise(self, job_id: str, *, payload: Any=MISSING, checkpoint: Any=MISSING, note: str='', hold_id: str | None=None, request_id: str | None=None) -> None:
         """Returns a held job to its queue with changes, and resets its attempts.

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from datetime import UTC, datetime
 from typing import Any, Literal
@@ -9,7 +10,7 @@ from typing import Any, Literal
 from corvo.v1 import worker_pb2 as pb
 
 from .._core.conversions import Duration, enum_word, millis, seconds, whole, word
-from .._core.errors import frame_error
+from .._core.errors import CorvoError, frame_error
 from .._core.payload import MISSING, object_json, optional_json, parsed
 from .._gen.types_gen import Artifact
 from .._jobs.fetched_job_gen import FetchedJob
@@ -139,7 +140,8 @@ class WorkCalls(EnqueueCalls):
     ) -> list[FetchedJob[Any]]:
         """Leases jobs, for applications that do not use `Worker`. Returns an empty list if no job arrives in time.
 
-        Finish each job with `ack`, `fail` or `release`, and renew long leases with `heartbeat`.
+        Finish each job with `ack`, `fail` or `release`, and renew long leases with `heartbeat`. A job that the client's
+        codec cannot decode fails its attempt, and is left out.
 
         Args:
             queues: Up to 100 queues, which the server tries in this order.
@@ -178,13 +180,24 @@ class WorkCalls(EnqueueCalls):
             free_slots=None if free_slots is None else whole("free_slots", free_slots, 0, 10_000),
             stop_grace_ms=None if stop_grace is None else millis("stop_grace", stop_grace),
             retry_id=new_request_id(),
+            can_decode=bool(self._connection.coding),
         )
         if not queues:
             raise ValueError("queues is an empty list; name at least one queue to fetch from")
         answer = await self._connection.exchange(request, self._connection.timeout + request.wait_ms / 1000)
         if answer.HasField("fetch_error"):
             raise frame_error(answer.fetch_error)
-        return [FetchedJob(job, parsed) for job in answer.jobs]
+        return [FetchedJob(job, parsed) for job in answer.jobs if await self._decode_or_fail(job)]
+
+    async def _decode_or_fail(self, job: pb.FetchBatchJob) -> bool:
+        try:
+            if coding := self._connection.coding:
+                await coding.decode_fetched(self._connection.wire, job)
+        except CorvoError as error:
+            with suppress(CorvoError):  # The lease then expires instead.
+                await self.fail(job.job_id, str(error), fence=job.fence)
+            return False
+        return True
 
     async def ack(
         self,
@@ -363,13 +376,10 @@ class WorkCalls(EnqueueCalls):
             StaleFenceError: Another worker has the job.
             WrongStateError: The job is not leased.
         """
-        jobs = [one._request for one in add]
-        if jobs:
-            check_jobs_fit(jobs)
         request = pb.CommitRequest(
             job_id=job_id,
             fence=fence,
-            jobs=jobs,
+            jobs=[one._request for one in add],
             checkpoint_json=optional_json(checkpoint, "checkpoint"),
             usage=usage_report(usage),
             result_json=optional_json(result, "result"),
@@ -381,6 +391,9 @@ class WorkCalls(EnqueueCalls):
             hold_reason=hold_reason,
             request_id=request_id or new_request_id(),
         )
+        if request.jobs:
+            await self._connection.encode(request)
+            check_jobs_fit(request.jobs)
         answer = await self._connection.call(request, pb.CommitResponse)
         return Committed(answer.state, list(answer.job_ids))
 

@@ -68,8 +68,14 @@ def object_json(value: Mapping[str, Any] | None, what: str) -> str:
     return "" if value is None else json_text(value, what)
 
 
+ENCODED_MARK = "#"
+"""An encoded value is this mark and an envelope. JSON never starts with it."""
+
+
 def parsed(text: str, empty: Any = None) -> Any:
-    """Parses JSON text. An empty string means that there is no value, for which it returns `empty`."""
+    """Parses JSON text. It returns `empty` for an empty string, which means no value, and None for an encoded value."""
+    if text.startswith(ENCODED_MARK):
+        return None
     return json.loads(text) if text else empty
 
 

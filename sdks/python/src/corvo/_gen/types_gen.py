@@ -4557,6 +4557,8 @@ class FoundJobs:
             least as recent.
         damaged_job_ids: The jobs that were left out although they may match, because their payloads are
             damaged on disk. At most 100 are listed.
+        skipped_encoded: True if jobs were left out although they may match, because the server cannot read
+            their encoded payloads.
     """
 
     jobs: list[FoundJob]
@@ -4567,6 +4569,7 @@ class FoundJobs:
     partial: bool
     log_index: int
     damaged_job_ids: list[str]
+    skipped_encoded: bool
 
 
 def decode_found_jobs(message: search_pb2.SearchJobsResponse) -> FoundJobs:
@@ -4579,6 +4582,7 @@ def decode_found_jobs(message: search_pb2.SearchJobsResponse) -> FoundJobs:
         partial=message.partial,
         log_index=message.log_index,
         damaged_job_ids=[item for item in message.damaged_job_ids],
+        skipped_encoded=message.skipped_encoded,
     )
 
 

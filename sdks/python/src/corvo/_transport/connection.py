@@ -3,6 +3,7 @@
 import time
 from collections.abc import AsyncGenerator, Callable, Iterator
 from dataclasses import dataclass, field
+from functools import partial
 
 from google.protobuf.message import Message
 
@@ -19,6 +20,7 @@ from .._core.calls import fill
 from .._core.errors import CorvoError, error_of, is_temporary, unavailable
 from .._core.retry import Backoff
 from .call_frames import CallFrames
+from .coding import Coding
 from .endpoint import method_path
 from .http1 import Metadata
 from .servers import Servers
@@ -52,6 +54,7 @@ class Connection:
         min_index: The log index that reads must include.
         features: The server's optional features, which the copies of a connection share.
         frames: Lets the concurrent short calls of all copies share requests.
+        coding: Applies the option `codec`.
     """
 
     wire: Wire
@@ -66,6 +69,7 @@ class Connection:
     min_index: int = 0
     features: Features = field(default_factory=Features)
     frames: CallFrames = field(default_factory=CallFrames)
+    coding: Coding | None = None
 
     def metadata(self) -> Metadata:
         """Returns the headers with the credentials and the SDK's name and version."""
@@ -97,6 +101,19 @@ class Connection:
         self, request: Message, response: type[Response], *, timeout: float | None = None
     ) -> Response:
         """Sends a request with retries. The request must only read, or have a request ID or a fencing token."""
+        if not self.coding:
+            return await self._send(request, response, timeout=timeout)
+        answer: Response = await self.coding.call(self.wire, partial(self._send, timeout=timeout), request, response)
+        return answer
+
+    async def encode(self, request: Message) -> None:
+        """Applies the codec ahead of `call`, for a request whose size is checked or that travels in a frame."""
+        if self.coding:
+            await self.coding.encode(self.wire, self._send, request)
+
+    async def _send[Response: Message](
+        self, request: Message, response: type[Response], *, timeout: float | None = None
+    ) -> Response:
         path = method_path(request.DESCRIPTOR)
         if self.min_index or self.validate_only:
             self._complete(path, request)

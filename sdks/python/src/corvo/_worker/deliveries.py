@@ -6,13 +6,16 @@ import math
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
+from itertools import count
 from typing import Any
 
 from corvo.v1 import worker_pb2 as pb
 
 from .._client.client import Client
+from .._client.work_calls import Heartbeat
 from .._core.calls import fill
 from .._core.errors import CorvoError
 from .._core.threads import Threads, keep, post, run, until
@@ -21,6 +24,7 @@ from .._jobs.job import JobDefinition, OnError, flow_of
 from .._jobs.lease import LeaseState
 from .._jobs.outcome import Continue, Done, Failed, Final, Hold, Outcome
 from .._jobs.results import unstored
+from .._transport.coding import Coding
 from .._transport.connection import Connection
 from .._transport.servers import Servers
 from ..pool.options import PoolOptions
@@ -196,11 +200,15 @@ class Deliveries:
         self.running += 1
         if delivery.definition.process:
             delivery.member = self._pool.take()
+        if not self._connection.coding:
+            self._announce(delivery)
+        keep(self._attempts, self._changed, self._attempt(delivery))
+
+    def _announce(self, delivery: _Delivery) -> None:
         self._options.tell(WorkerEvent("started", job=delivery.job, detail=IN_POOL if delivery.member else None))
         if delivery.definition.has_flow and delivery.job.queue not in self._warned and _lacks_flow(delivery):
             self._warned.add(delivery.job.queue)
             self._options.tell(WorkerEvent("flow_missing", job=delivery.job))
-        keep(self._attempts, self._changed, self._attempt(delivery))
 
     def _free_slots(self) -> int | None:
         """Returns the slots that no job has or waits for, which can be negative, or None if nothing may be fetched."""
@@ -320,6 +328,8 @@ class Deliveries:
         try:
             if delivery.lease_state.cancelled:
                 outcome = Unstarted()
+            elif self._connection.coding and (problem := await self._decode(delivery, self._connection.coding)):
+                outcome = problem
             else:
                 execute: Execute = delivery.member.run if delivery.member else self._execute
                 if rules.middleware and (delivery.member or not definition.is_async):
@@ -345,6 +355,20 @@ class Deliveries:
         (self._pool_prefetch if delivery.definition.process else self._prefetch).measured(time.monotonic() - started_at)
         self._end(delivery, outcome)
         self.proceed()
+
+    async def _decode(self, delivery: _Delivery, coding: Coding) -> Outcome | None:
+        """Returns how the attempt ends if its handler cannot start."""
+        try:
+            await coding.decode_fetched(self._connection.wire, delivery.job._message)
+        except CorvoError as error:
+            return Failed(error)
+        except asyncio.CancelledError:
+            if not delivery.lease_state.cancelled:
+                raise
+        if delivery.lease_state.cancelled:
+            return Failed(delivery.lease_state.error())
+        self._announce(delivery)
+        return None
 
     async def _execute(self, definition: JobDefinition[Any, Any], job: Job[Any, Any]) -> Any:
         if definition.is_async:
@@ -384,7 +408,32 @@ class Deliveries:
             return
         if delivery.job._message.HasField("flow"):
             item.limits.extend(encode_reports(delivery.job._limit_reports()))
+        if self._connection.coding:
+            delivery.finished = True
+            keep(self._reports, self._changed, self._encode_ack(delivery, item))
+        else:
+            self._send_ack(delivery, item)
+
+    async def _encode_ack(self, delivery: _Delivery, item: pb.AckBatchItem) -> None:
+        """Another attempt would repeat the handler's work, so a failure is retried while the lease lasts."""
+        for failures in count():
+            try:
+                await self._connection.encode(item)
+                break
+            except CorvoError as error:
+                wait = self._connection.backoff.wait(failures)
+                self._options.tell(WorkerEvent("connection_lost", error=error, retry_in=wait, detail="codec"))
+                await asyncio.sleep(wait)
+                if await self._is_taken_away(delivery.job):
+                    await self._tell(delivery, Failed(error))
+                    return
         self._send_ack(delivery, item)
+
+    async def _is_taken_away(self, job: Job[Any, Any]) -> bool:
+        with suppress(CorvoError):
+            leases = await self._client.heartbeat({job.id: Heartbeat(fence=job.fence, lease=job.lease)})
+            return not leases[job.id].ok and leases[job.id].stop != "time_limit"
+        return False
 
     def _send_ack(self, delivery: _Delivery, item: pb.AckBatchItem) -> None:
         message = delivery.job._message

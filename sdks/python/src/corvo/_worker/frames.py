@@ -194,6 +194,7 @@ class FrameLoop:
             if options.stuck_grace != _STOP_GRACE_DEFAULT_S:  # A server that has not been upgraded rejects the field.
                 fill(frame, stop_grace_ms=round(options.stuck_grace * 1000))
             fill(frame, fetch_count=min(count, 10_000), free_slots=free_slots)
+            frame.can_decode = bool(self._connection.coding)
         self._exchanges.add(exchange)
         self._threads.submit(partial(self._deliver, exchange, frame), partial(self._delivered, exchange))
 

@@ -44,7 +44,8 @@ async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> Worker
                 return WorkerEvent("released", job=job, error=cause, detail=detail)
             return WorkerEvent("failed", job=job, error=cause, detail=state)
         except CorvoError as refused:
-            if refused.code == "invalid_argument" and getattr(outcome, "checkpoint", MISSING) is not MISSING:
+            is_about_content = refused.code == "invalid_argument" or refused.reason == "CODEC_FAILED"
+            if is_about_content and getattr(outcome, "checkpoint", MISSING) is not MISSING:
                 return await report(client, job, Failed(refused))
             if is_lease_lost(refused) and (job._lease_state.cancelled or isinstance(cause, JobCancelledError)):
                 return WorkerEvent("lease_lost", job=job, error=job._lease_state.error())

@@ -35,7 +35,8 @@ from corvo import (
 from .._jobs.job import WORKER_OPTIONS, soft_limit
 from .task_options import options_of
 
-_CONNECTION_OPTIONS = tuple(inspect.signature(connect_sync).parameters)
+# A worker chooses a task's settings by its payload, before a codec could decode that.
+_CONNECTION_OPTIONS = tuple(name for name in inspect.signature(connect_sync).parameters if name != "codec")
 _POOL_OPTIONS = ("process", "soft_time_limit")
 _STATUSES = {
     "active": Status.RUNNING,
