@@ -1,5 +1,6 @@
 // `corvo enqueue` adds a job, creates a schedule for it, or adds it and waits for its result.
 
+import { describeEnvelope } from "@corvo/protocol/encoded-values";
 import { type CommandSpec, durationFlagMs, type Flags, flagValue, requestIdFlag } from "../core/command.js";
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
@@ -99,6 +100,8 @@ async function printResult(session: Session, id: string, message: string): Promi
         exitCodes.failed,
         `job ${id} completed, but its result could not be stored: ${JSON.parse(resultError)}`,
       );
+    const encoded = fields?.get("encoded_result");
+    if (encoded !== undefined) session.note(`note: the result is ${describeEnvelope(JSON.parse(encoded))}`);
     if (session.outputJson) session.indented(job);
     else if (session.output === "table" || session.output === "wide")
       session.line(result === undefined ? `Job ${id} completed` : unescapeHtmlCharacters(result));

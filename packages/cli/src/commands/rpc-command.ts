@@ -6,6 +6,7 @@
 
 import { declaredCommands as declarations, methods } from "@corvo/gen/corvo/cli.js";
 import type { Responses } from "@corvo/gen/corvo/rest-types.js";
+import { describeEnvelope } from "@corvo/protocol/encoded-values";
 import type { ApiRequest, ApiResponse, MethodName } from "../core/client.js";
 import { type CommandSpec, type FlagSpec, type Flags, requestIdFlag } from "../core/command.js";
 import { exitCodes, usageFailure } from "../core/failure.js";
@@ -204,6 +205,10 @@ async function printResponse<M extends MethodName>(
   else session.printChange(response, name, command.success(response.body, invocation));
   if (isDecision(method) && valueAt(response.body, "status") === "held")
     session.note(`note: the job is still held for another reason; to see it, run: corvo explain ${subject}`);
+  for (const value of isRead ? ["payload", "checkpoint", "result"] : []) {
+    const envelope = valueAt(response.body, `encoded_${value}`);
+    if (envelope) session.note(`note: the ${value} is ${describeEnvelope(envelope)}`);
+  }
   await command.after?.(response.body, invocation);
 }
 

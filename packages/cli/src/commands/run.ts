@@ -57,6 +57,14 @@ export const run: CommandSpec = {
       flags: "--headers <file>",
       description: "file with extra request headers for --url, one on each line; # starts a comment line",
     },
+    {
+      flags: "--encryption-keys <folder>",
+      description: "decrypt jobs with the keys in this folder: files that are named by key ID, with 64 hex digits each",
+    },
+    {
+      flags: "--encryption-key-id <id>",
+      description: "ID of the key that encrypts results; {NAME} stands for the job's tag of that name",
+    },
   ],
   notes: [
     "Your program runs in the current directory and receives the job's payload on standard input. Its environment contains CORVO_JOB_ID, CORVO_STABLE_KEY, CORVO_QUEUE, CORVO_ATTEMPT, CORVO_MAX_ATTEMPTS (also as CORVO_MAX_RETRIES), CORVO_FENCE and CORVO_TAGS, and TRACEPARENT and TRACESTATE if the job belongs to a trace. If the job has a checkpoint, CORVO_CHECKPOINT_FILE names a temporary file with it. One below 128 KiB is also in CORVO_CHECKPOINT.",
@@ -118,7 +126,11 @@ function planOf(host: string, program: readonly string[], flags: Flags): RunPlan
   const lease = flagValue(flags, "lease") ?? "60s";
   const leaseMs = durationFlagMs("--lease", lease);
   if (leaseMs < 3000 || leaseMs > 86_400_000) throw usageFailure(`--lease "${lease}" must be between 3s and 24h`);
+  const [folder, keyId] = [flagValue(flags, "encryptionKeys"), flagValue(flags, "encryptionKeyId")];
+  if ((folder ?? keyId) !== undefined && !(folder && keyId))
+    throw usageFailure("--encryption-keys and --encryption-key-id need each other");
   return {
+    keys: folder && keyId ? { folder, keyId } : undefined,
     queues: [...new Set(queues)],
     pattern,
     concurrency: integerFlag("--concurrency", flagValue(flags, "concurrency") ?? "1", 1, 512),

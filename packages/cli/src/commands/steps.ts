@@ -1,6 +1,7 @@
 // The commands for durable steps: `steps` lists a job's steps, and `signal` sends a signal to a job.
 
 import type { StepRecord, StepUndo } from "@corvo/gen/corvo/rest-types.js";
+import { describeEnvelope } from "@corvo/protocol/encoded-values";
 import { type CommandSpec, requestIdFlag } from "../core/command.js";
 import { ServerError } from "../core/failure.js";
 import { readSteps } from "../core/job-history.js";
@@ -123,7 +124,8 @@ function describeWait(step: StepRecord): string | undefined {
 }
 
 function describeOutcome(step: StepRecord): string | undefined {
-  const result = step.hidden_fields?.includes("result") ? hidden : JSON.stringify(step.result);
+  const stored = step.encoded_result ? describeEnvelope(step.encoded_result) : JSON.stringify(step.result);
+  const result = step.hidden_fields?.includes("result") ? hidden : stored;
   if (step.actor || step.note) {
     const answer = step.state === "completed" ? "approved" : "rejected";
     return `${answer}${step.actor ? ` by ${step.actor}` : ""}${step.note ? `: ${step.note}` : ""}`;

@@ -3,6 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Job } from "@corvo/gen/corvo/rest-types.js";
+import { describeEnvelope } from "@corvo/protocol/encoded-values";
 import {
   type CallToolResult,
   fromJsonSchema,
@@ -232,9 +233,11 @@ function taskFields(job: Partial<Job> & Pick<Job, "id">) {
   return { taskId: job.id, createdAt, lastUpdatedAt, ttlMs: null, pollIntervalMs: 1000 };
 }
 
-function resultOf({ id, state, result, resultJson, result_error, errors }: TaskJob): CallToolResult {
+function resultOf(job: TaskJob): CallToolResult {
+  const { id, state, result, resultJson, result_error, encoded_result, errors } = job;
   if (result_error) return errorResult(`The job ${id} completed, but its result could not be stored: ${result_error}`);
   if (state === "dead") return errorResult(`The job ${id} failed: ${errors?.at(-1)?.error ?? "it was rejected"}`);
+  if (encoded_result) return textResult(`The job ${id} completed. Its result is ${describeEnvelope(encoded_result)}.`);
   return textResult(typeof result === "string" ? result : resultJson);
 }
 

@@ -94,7 +94,7 @@ async function endOf(program: RunningProgram, signal: AbortSignal): Promise<Prog
 async function hasCheckpoint(session: Session, job: JobContext): Promise<boolean> {
   const signal = AbortSignal.timeout(2_000);
   const response = await session.client.call("getJob", { job_id: job.id }, { signal }).catch(() => undefined);
-  return (response?.body.checkpoint ?? null) !== null;
+  return (response?.body.checkpoint ?? response?.body.encoded_checkpoint ?? null) !== null;
 }
 
 /** The worker stores an error's message, and its inspected form as the backtrace. The log shows it as a string. */

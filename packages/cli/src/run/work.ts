@@ -12,6 +12,7 @@ import {
 import { exitCodes, ServerError, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { shortDuration } from "../text/format.js";
+import { codecOf, type KeyPlan } from "./encryption-keys.js";
 import { Pace } from "./pace.js";
 
 /** The parsed flags of `corvo run`. */
@@ -25,6 +26,7 @@ export interface RunPlan {
   limit: number;
   workerId: string;
   hostname: string;
+  keys?: KeyPlan;
 }
 
 /** What `corvo run` does with each job. */
@@ -38,7 +40,8 @@ export interface JobHandler {
 /** Processes jobs until the worker is stopped, and returns the exit code. */
 export async function work(session: Session, plan: RunPlan, handler: JobHandler): Promise<number> {
   const log = new RunLog(session, plan);
-  const client = connect(await session.client.connectOptions());
+  const codec = plan.keys && (await codecOf(session.io, plan.keys));
+  const client = connect({ ...(await session.client.connectOptions()), codec });
   try {
     const worker = new Worker(client, {
       concurrency: plan.concurrency,

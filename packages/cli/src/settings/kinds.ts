@@ -1,5 +1,6 @@
 // The kinds of settings that a file can have, in the order in which they are applied.
 
+import { encodedName } from "@corvo/protocol/encoded-values";
 import { exitCodes, Failure } from "../core/failure.js";
 import { elements, objectFields } from "../text/json.js";
 import { call, type Entry, fieldsOf, isOwnName, type Kind, type Stored } from "./kind.js";
@@ -50,7 +51,9 @@ const schedules: Kind = {
         if (schedule.hidden_fields)
           throw new Failure(exitCodes.notAllowed, "reading the jobs of schedules needs the permission data:read");
         const job = parseExactly(objectFields(texts[i])!.get("job")!);
-        const foreign = schedule.set ? `workers declare it in the set ${schedule.set}` : undefined;
+        const isEncoded = Object.keys(job as object).some((name) => name.startsWith(encodedName("")));
+        const encodedBy = isEncoded ? "a client with a codec has encoded its job" : undefined;
+        const foreign = schedule.set ? `workers declare it in the set ${schedule.set}` : encodedBy;
         found.push({ entry: { ...schedule, job }, foreign });
       }
       token = body.next_page_token;

@@ -1,12 +1,15 @@
 /** Returns the reason why a text is not JSON, or undefined if it is valid. */
 export function jsonError(text: string): string | undefined {
   try {
-    JSON.parse(text);
+    // A copy of a job, and a schedule that is edited, keep an encoded payload.
+    if (!describeEncoded(text)) JSON.parse(text);
     return undefined;
   } catch (cause) {
     return `Invalid JSON: ${(cause as Error).message}`;
   }
 }
+
+import { describeEncoded } from "@corvo/protocol/encoded-values";
 
 interface JsonFieldProps {
   label: string;

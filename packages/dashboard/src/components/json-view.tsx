@@ -1,4 +1,6 @@
 // Displays a JSON document as a tree or as text, depending on its size.
+
+import { describeEncoded } from "@corvo/protocol/encoded-values";
 import { useMemo, useState } from "react";
 import { hiddenNote } from "../words/hidden.js";
 import { jsonLines } from "../words/json-lines.js";
@@ -37,6 +39,9 @@ export function JsonView({ text, name, isHidden, onValue }: JsonViewProps) {
         <Icon name="lock" /> Hidden. {hiddenNote}
       </p>
     );
+  const encoded = describeEncoded(text);
+  if (encoded)
+    return <p className="panel pad muted">This value is {encoded}. Only a client with its codec can read it.</p>;
   if (text.length > textBytesMax)
     return (
       <div className="panel pad">

@@ -2,6 +2,7 @@
 
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import { csvField } from "@corvo/protocol/csv";
+import { encodedMark } from "@corvo/protocol/encoded-values";
 import { priorityNames, stateName } from "./states.js";
 import { msOf } from "./time.js";
 
@@ -49,7 +50,7 @@ export function jobsAsLines(jobs: readonly JobSummary[]): string {
         if (value === undefined) return [];
         // JSON has line breaks only between its values.
         const json = name === "payload" ? String(value).replace(/[\r\n]/g, " ") : JSON.stringify(value);
-        return `${JSON.stringify(name)}:${json}`;
+        return json.startsWith(encodedMark) ? `"encoded_${name}":${json.slice(1)}` : `${JSON.stringify(name)}:${json}`;
       });
       return `{${members.join(",")}}\n`;
     })

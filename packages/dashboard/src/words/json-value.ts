@@ -1,4 +1,6 @@
 // Extracts a single value from a JSON document.
+
+import { describeEncoded } from "@corvo/protocol/encoded-values";
 import { valueText } from "./untrusted.js";
 
 /** Longer documents would slow down a list that shows a value of each. */
@@ -10,6 +12,8 @@ const lengthMax = 65_536;
  */
 export function valueAt(json: string, path: readonly string[]): string | undefined {
   if (json === "") return undefined;
+  const encoded = describeEncoded(json);
+  if (encoded) return encoded;
   if (json.length > lengthMax) return "too large";
   const quoted = json.replace(/"(?:[^"\\]|\\.)*"|(-?\d[\d.eE+-]*)/g, (all, number) => (number ? `"${all}"` : all));
   let value: unknown = JSON.parse(quoted);

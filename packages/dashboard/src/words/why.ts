@@ -4,6 +4,7 @@ import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { WaitKind } from "@corvo/gen/corvo/v1/queue_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
+import { describeEncoded } from "@corvo/protocol/encoded-values";
 import { count, duration, exact } from "./numbers.js";
 import { clock, msOf, withLocalTimes } from "./time.js";
 import { rollbackText } from "./workflows.js";
@@ -63,6 +64,8 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
       return "blocked by a dependency that did not complete";
     case Code.HANDLER_STOPPING:
       return `waiting for a handler${workers[0] ? ` on ${workers[0]}` : ""} to stop${left && `, for at most ${left}`}`;
+    case Code.NEEDS_CODEC:
+      return "waiting for a worker with a codec";
     case Code.HANDED_BACK:
       return `waiting for a worker whose code fits its steps${left && `, parked in ${left}`}`;
     case Code.CANCELLING:
@@ -115,6 +118,8 @@ export function summaryText(job: JobSummary, nowMs: number): string {
 
 /** The beginning of a payload, to recognize a job by. */
 export function payloadText(json: string): string {
+  const encoded = describeEncoded(json);
+  if (encoded) return encoded;
   const text = json.slice(0, 200).replace(/^\{|\}$/g, "");
   return text
     .replace(/"((?:[^"\\]|\\.)*)"|([:,])\s*/g, (_, word: string | undefined, sign) => word ?? `${sign} `)

@@ -1,6 +1,7 @@
 // The table columns for lists of jobs.
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
+import { describeEncoded } from "@corvo/protocol/encoded-values";
 import { useMemo } from "react";
 import { useNow } from "../../api/server-status.js";
 import { Age, JobId, StateMark } from "../../components/data.js";
@@ -131,7 +132,8 @@ function Value({ json, name }: { json: string; name: string }) {
 /** Why the job is waiting or has failed. A job with nothing to explain shows the start of its payload instead. */
 function Why({ job }: { job: JobSummary }) {
   const text = summaryText(job, useNow());
-  return text === "" ? <span className="mono faint">{job.payloadJson.slice(0, 200)}</span> : shown(text);
+  if (text !== "") return shown(text);
+  return <span className="mono faint">{describeEncoded(job.payloadJson) ?? job.payloadJson.slice(0, 200)}</span>;
 }
 
 /** How long the last attempt took, or takes. */

@@ -51,6 +51,11 @@ export function JobList({ jobs: found, query, nowMs, columns }: Props) {
     <div className="job-list">
       <NewJobsButton found={found} />
       <DamagedJobs className="list-end" ids={list.data?.pages.flatMap((page) => page.damagedJobIds) ?? []} />
+      {list.data?.pages.some((page) => page.skippedEncoded) && (
+        <p role="note" className="list-end">
+          Jobs with encoded payloads were not searched, because the server cannot read them.
+        </p>
+      )}
       <Loaded query={{ ...list, data: jobs }}>
         {(rows) =>
           rows.length === 0 && !list.hasNextPage ? (
