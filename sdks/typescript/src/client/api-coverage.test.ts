@@ -12,6 +12,7 @@ import type { Transport } from "@connectrpc/connect";
 import { field as fieldOptions } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import { EnqueueRequestSchema, JobOptionsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
+import { withoutCodec } from "../core/coder.js";
 import { recorder } from "../fakes/without-server.js";
 import { CorvoClient, defineJob, type EnqueueOptions, type FollowUpOptions, followUp } from "../index.js";
 import { fieldsByOption } from "../jobs/job-options.gen.js";
@@ -146,7 +147,9 @@ test("every field of the requests of producers and workers can be set", async ()
     visit(reflect(input, create(input, rest[3] as Message)));
     return { message: create(output, responses[output.name]) };
   };
-  await useEveryOption(new CorvoClient({ transport: { unary } as unknown as Transport, tries: 1 }));
+  await useEveryOption(
+    new CorvoClient({ transport: { unary } as unknown as Transport, tries: 1, coder: withoutCodec }),
+  );
 
   // The table of job options is proof enough, so that a new option needs no change here.
   for (const { field } of Object.values(fieldsByOption))
