@@ -38,7 +38,6 @@ var notOffered = map[string][]string{
 		"DestroyQueueRequest.token", "DeleteSignalsRequest.max_signals",
 	},
 	"only package client creates chains": {"EnqueueRequest.chain"},
-	"WithCodec sets it":                  {"FetchBatchRequest.can_decode"},
 	"only a worker sets it": {
 		"FetchBatchRequest.stop_grace_ms", "AckRequest.result_error", "FailRequest.reason", "FailRequest.failed_steps",
 		"FetchBatchRequest.job_defaults", "ReleaseRequest.unknown_history",
