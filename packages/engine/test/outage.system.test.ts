@@ -179,6 +179,19 @@ test("a breaker that is added in an outage saves the jobs that are on their last
   expectAllToComplete(pool, 20);
 });
 
+test("it also saves the first of them, whose next try comes after the failures of the others", () => {
+  const pool = new Pool(20, false);
+  pool.fails = () => true;
+  for (let n = 0; n < 8; n++) {
+    pool.add(1, () => jobOf("acme", n));
+    pool.start();
+    pool.runFor(1000);
+  }
+  pool.runFor(6500);
+  pool.call(limits.putLimit, { name: "crm", queues: ["q"], breaker: true });
+  expectAllToComplete(pool, 8);
+});
+
 test("a key that is reset too early trips again, however often that happens", () => {
   const pool = inOutage(20, 20);
   for (let resets = 0; resets < 10; resets++) {
@@ -194,6 +207,63 @@ test("two bad jobs that remain after an outage die, and do not trip the key agai
   pool.fails = ({ n }) => n >= 18;
   pool.runFor(5 * minuteMs);
   expect([pool.dead.length, pool.completed.length]).toEqual([2, 18]);
+});
+
+test("one new job that gets through does not make the waiting ones look bad", () => {
+  const pool = inOutage(20, 20);
+  pool.add(1, () => jobOf("acme", -1));
+  pool.fails = ({ n }) => n >= 0;
+  pool.runFor(3 * minuteMs);
+  expectAllToComplete(pool, 21);
+});
+
+test("a bad job each minute does not keep the waiting ones from probing", () => {
+  const pool = inOutage(20, 20);
+  pool.fails = ({ n }) => n < 0;
+  for (let minutes = 0; minutes < 4; minutes++) {
+    pool.add(1, () => jobOf("acme", -1));
+    pool.runFor(minuteMs);
+  }
+  expect(pool.completed).toHaveLength(20);
+});
+
+test("a customer's outage does not trip a breaker that all customers share", () => {
+  const pool = new Pool(20);
+  pool.call(limits.putLimit, { name: "all", queues: ["q"], breaker: true });
+  const withBoth = (key: string, n: number): Job => ({
+    ...jobOf(key, n),
+    flow: { limits: [{ name: "all" }, { name: "crm", key }] },
+  });
+  pool.fails = isOfAcme;
+  pool.add(100, (n) => withBoth("acme", n));
+  pool.start();
+  pool.runFor(1000);
+  pool.add(20, (n) => withBoth("other", n));
+  pool.start();
+  pool.runFor(1000);
+  expect(pool.completed).toHaveLength(20);
+});
+
+test("bad jobs die after a day, although other jobs keep ending outages", () => {
+  const pool = new Pool(10);
+  const tried = new Set<string>();
+  pool.fails = ({ n, jobId }) => n < 0 || tried.size < tried.add(jobId).size;
+  pool.add(5, () => jobOf("acme", -1));
+  for (let hours = 0; hours < 25; hours++) {
+    pool.add(1, () => jobOf("acme", hours));
+    pool.start();
+    pool.runFor(60 * minuteMs);
+  }
+  expect(pool.dead.map(({ n }) => n)).toEqual([-1, -1, -1, -1, -1]);
+});
+
+test("a key stays tripped while the provider asks its jobs to wait for hours", () => {
+  const pool = new Pool(20);
+  pool.add(20, (n) => jobOf("acme", n));
+  for (const { jobId } of pool.fetch(20))
+    pool.call(WorkerService.method.fail, { jobId, error: "refused", retryAfterMs: 7_200_000n });
+  pool.runFor(90 * minuteMs);
+  expect(pool.stateOf("acme")).toBe(LimitKeyState.TRIPPED);
 });
 
 test("a key stays tripped while its jobs wait for hours without a worker", () => {

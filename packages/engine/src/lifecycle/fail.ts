@@ -101,8 +101,9 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   const attempts = isFinal ? 0 : jobs.maxRetries(row);
   const attempt = jobs.attempt(row);
   const isOfStep = attempts > 0 && s.hooks.excusesAttempt.first(flags, s, row, false);
-  const isOutage = !isFinal && !isOfStep && reportToScheduler(s, row, change, options) && attempts > 1;
-  const isExcused = isOfStep || isOutage;
+  const excuse = isFinal || isOfStep ? undefined : reportToScheduler(s, row, change, options);
+  const isOutage = excuse === "outage" && attempts > 1;
+  const isExcused = isOfStep || (excuse !== undefined && attempts > 1);
   if (isExcused) updateFacts(s, row, { attemptsBefore: s.job(row).document.attemptsBefore + 1 });
   if (leaseLost) change.setFacts({ leaseLost: 1 });
   change.failure = true;
@@ -156,11 +157,11 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   return { remaining, nextMs };
 }
 
-/** Reports a handler's own error or its time limit, and returns true if an outage excuses it. Steps report their own. */
-function reportToScheduler(s: State, row: number, change: DocumentEdit, { failedSteps }: FailOptions): boolean {
+/** Reports a handler's own error or its time limit, and returns its excuse, if any. Steps report their own. */
+function reportToScheduler(s: State, row: number, change: DocumentEdit, { failedSteps }: FailOptions) {
   const { scheduler } = s.queueOfJob(row);
   const isOfHandler = change.kind === FailureKind.HANDLER || change.kind === FailureKind.TIME_LIMIT;
-  if (scheduler === undefined || !isOfHandler || failedSteps?.length) return false;
+  if (scheduler === undefined || !isOfHandler || failedSteps?.length) return undefined;
   return scheduler.failed(row, change.errorBytes, s.jobs.failedMs(row) !== 0);
 }
 

@@ -1,9 +1,11 @@
 // The circuit breakers of limits in the model. `limits.ts` has the keys, which keep the state of their breakers.
 
-import { allKeys, fullConcurrency, type Key, pendingOf, sharedKeys, unitsUsed } from "./limits.js";
+import { allKeys, fullConcurrency, hasUnfinishedJobs, type Key, pendingOf, sharedKeys, unitsUsed } from "./limits.js";
 import type { Job, State } from "./state.js";
 
 const hourMs = 3_600_000;
+
+type Excuse = "outage" | "suspected";
 
 export interface Breaker {
   /** The failures that have counted since the latest success. */
@@ -12,6 +14,8 @@ export interface Breaker {
   trippedFence?: number;
   /** The newest lease from before the latest outage ended. */
   forgivenFence?: number;
+  /** How many more jobs must succeed until those that have failed are taken to be bad. */
+  doubt?: number;
   outage?: Outage;
   /** The concurrency of a recovering key. */
   recoveryUnits?: number;
@@ -43,31 +47,37 @@ export function optionsOf({ settings }: Key["limit"]) {
   return { breaker, breakerFailures: breakerFailures || 5, breakerGiveUpMs: breakerGiveUpMs || 24 * hourMs };
 }
 
-/** Counts the error or the time limit of a job's handler, and returns whether it is part of an outage. */
-export function countFailure(state: State, job: Job, error: string): boolean {
-  let isExcused = false;
-  const seenFence = job.breakerFence;
+/** Counts the error or the time limit of a job's handler, and returns why it uses no attempt, if it does not. */
+export function countFailure(state: State, job: Job, error: string): Excuse | undefined {
+  let excuse: Excuse | undefined;
+  const uses = guardedUses(state, job);
+  if (uses.length === 0) return undefined;
+  const seenFence = job.breakerFence ?? 0;
   const hadFailed = job.failedMs !== undefined;
-  for (const { key } of guardedUses(state, job)) {
-    job.breakerFence = job.fence;
+  job.breakerFence = job.fence;
+  if (!hadFailed || job.breakerSinceMs === undefined) job.breakerSinceMs = state.servingMs;
+  for (const { key } of [...uses.filter(({ key }) => key.name !== ""), ...uses.filter(({ key }) => key.name === "")]) {
     const { breakerFailures, breakerGiveUpMs } = optionsOf(key.limit);
+    const hasPatience = state.servingMs - job.breakerSinceMs < breakerGiveUpMs;
     const outage = key.breaker?.outage;
-    const isNews = !hadFailed || seenFence === undefined || seenFence <= (key.breaker?.forgivenFence ?? 0);
+    const isNews = !hadFailed || key.breaker?.doubt || seenFence <= (key.breaker?.forgivenFence ?? 0);
     if (!outage && !isNews) continue;
-    isExcused ||= !outage && hadFailed;
     key.breaker ??= { failures: 0, forgetServingMs: 0 };
     key.breaker.forgetServingMs = state.servingMs + hourMs;
     if (outage) {
-      Object.assign(outage, { error, fenceMax: 0, aside: [] });
-      isExcused ||= state.nowMs - outage.sinceMs < breakerGiveUpMs;
-    } else if (++key.breaker.failures >= breakerFailures) {
-      const { nowMs } = state;
-      key.breaker.outage = { sinceMs: nowMs, error, probes: 0, probeMs: nowMs + 5_000, fenceMax: 0, aside: [] };
-      key.breaker.recoveryUnits = undefined;
-      key.breaker.trippedFence = state.fences;
+      Object.assign(outage, { error, fenceMax: outage.probes % 2 === 0 ? 0 : state.fences, aside: [] });
+      return hasPatience && state.nowMs - outage.sinceMs < breakerGiveUpMs ? "outage" : excuse;
     }
+    if (hadFailed && hasPatience) excuse = "suspected";
+    if (++key.breaker.failures < breakerFailures) continue;
+    const { nowMs } = state;
+    key.breaker.outage = { sinceMs: nowMs, error, probes: 0, probeMs: nowMs + 5_000, fenceMax: 0, aside: [] };
+    key.breaker.recoveryUnits = undefined;
+    key.breaker.trippedFence = state.fences;
+    key.breaker.doubt ||= breakerFailures;
+    return hadFailed && hasPatience ? "outage" : excuse;
   }
-  return isExcused;
+  return excuse;
 }
 
 /** Counts the ack of a job that is still active. */
@@ -83,12 +93,13 @@ export function countSuccess(state: State, job: Job): void {
     const { trippedFence, forgivenFence = 0 } = breaker;
     if (trippedFence === undefined) key.breaker = undefined;
     else if (job.failedMs !== undefined && forgivenFence <= trippedFence) breaker.forgivenFence = state.fences;
-    Object.assign(breaker, { failures: 0, outage: undefined, recoveryUnits, forgetServingMs });
+    const doubt = job.failedMs !== undefined ? 0 : Math.max(0, (breaker.doubt ?? 0) - 1);
+    Object.assign(breaker, { failures: 0, outage: undefined, recoveryUnits, forgetServingMs, doubt });
   }
 }
 
 export function reset(state: State, breaker: Breaker): void {
-  Object.assign(breaker, { failures: 0, outage: undefined, recoveryUnits: undefined });
+  Object.assign(breaker, { failures: 0, outage: undefined, recoveryUnits: undefined, doubt: 0 });
   breaker.forgivenFence = state.fences;
   breaker.forgetServingMs = state.servingMs + hourMs;
 }
@@ -127,7 +138,8 @@ export function stepAside(state: State, job: Job): boolean {
 export function forgetBreakers(state: State): void {
   for (const { key, atMs } of forgettings(state)) {
     if (atMs > state.nowMs) continue;
-    if (pendingOf(state, key) > 0) key.breaker!.forgetServingMs = state.servingMs + hourMs;
+    if (key.breaker!.outage ? hasUnfinishedJobs(state, key) : pendingOf(state, key) > 0)
+      key.breaker!.forgetServingMs = state.servingMs + hourMs;
     else key.breaker = undefined;
   }
 }

@@ -25,9 +25,11 @@ export function failAttempt(
   backtrace: string,
   { retryAfterMs, final }: { retryAfterMs?: number; final?: boolean } = {},
 ): number {
-  const isOutage = !final && kind !== "lease_expired" && countFailure(state, job, error) && job.maxRetries > 1;
-  if (isOutage) job.attemptsBefore++;
-  const remaining = final ? 0 : Math.max(isOutage ? 1 : 0, job.maxRetries - (job.attempt - job.attemptsBefore));
+  const excuse = final || kind === "lease_expired" ? undefined : countFailure(state, job, error);
+  const isExcused = excuse !== undefined && job.maxRetries > 1;
+  if (isExcused) job.attemptsBefore++;
+  const waitsForKey = isExcused && (excuse === "outage" || job.attempt === job.attemptsBefore);
+  const remaining = final ? 0 : Math.max(isExcused ? 1 : 0, job.maxRetries - (job.attempt - job.attemptsBefore));
   state.noteFailure(job, kind, error, backtrace);
   job.suspicion = undefined;
   state.queue(job.queue).failed++;
@@ -39,7 +41,7 @@ export function failAttempt(
     state.endLease(job);
     job.state = "retrying";
     job.failedMs = state.nowMs;
-    job.dueMs = state.nowMs + (retryAfterMs ?? (isOutage ? 0 : backoffMs(state, job)));
+    job.dueMs = state.nowMs + (retryAfterMs ?? (waitsForKey ? 0 : backoffMs(state, job)));
   }
   return remaining;
 }

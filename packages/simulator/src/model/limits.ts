@@ -134,6 +134,10 @@ export const unitsUsed = (state: State, key: Key): number =>
 
 export const pendingOf = (state: State, key: Key): number =>
   jobsOf(state, key).filter((job) => job.state === "pending").length + sharedPending(state, key);
+export const hasUnfinishedJobs = (state: State, key: Key): boolean =>
+  state
+    .unfinished()
+    .some((job) => costOf(job, key) > 0 || (isShared(key) && limitsOfQueue(state, job.queue).includes(key.limit)));
 export const fullConcurrency = (key: Key): number => capacityOf(key).concurrency || Infinity;
 const concurrencyNow = (key: Key): number => Math.min(fullConcurrency(key), key.breaker?.recoveryUnits ?? Infinity);
 

@@ -108,6 +108,8 @@ export interface Job {
   attemptsBefore: number;
   /** The latest lease whose failure a circuit breaker has seen. */
   breakerFence?: number;
+  /** When it first saw the job fail, in serving time. */
+  breakerSinceMs?: number;
   iterations: IterationRecord[];
   iterationsTotal: number;
   /** The note of the latest revision. */

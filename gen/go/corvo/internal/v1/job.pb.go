@@ -113,9 +113,11 @@ type JobDocument struct {
 	// The index of the log entry in which `ChangeJob` last changed the job.
 	ChangedIndex uint64 `protobuf:"varint,360,opt,name=changed_index,json=changedIndex,proto3" json:"changed_index,omitempty"`
 	// The fencing token of the latest lease whose failure a circuit breaker has seen.
-	BreakerFence  uint64 `protobuf:"varint,307,opt,name=breaker_fence,json=breakerFence,proto3" json:"breaker_fence,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	BreakerFence uint64 `protobuf:"varint,307,opt,name=breaker_fence,json=breakerFence,proto3" json:"breaker_fence,omitempty"`
+	// When a circuit breaker first saw the job, or its current step, fail. It is in serving time.
+	BreakerSinceMs uint64 `protobuf:"varint,308,opt,name=breaker_since_ms,json=breakerSinceMs,proto3" json:"breaker_since_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *JobDocument) Reset() {
@@ -445,6 +447,13 @@ func (x *JobDocument) GetChangedIndex() uint64 {
 func (x *JobDocument) GetBreakerFence() uint64 {
 	if x != nil {
 		return x.BreakerFence
+	}
+	return 0
+}
+
+func (x *JobDocument) GetBreakerSinceMs() uint64 {
+	if x != nil {
+		return x.BreakerSinceMs
 	}
 	return 0
 }
@@ -1901,7 +1910,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x8b\f\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xb6\f\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1955,7 +1964,8 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\vmoved_index\x18\xb2\x02 \x01(\x04R\n" +
 	"movedIndex\x12$\n" +
 	"\rchanged_index\x18\xe8\x02 \x01(\x04R\fchangedIndex\x12$\n" +
-	"\rbreaker_fence\x18\xb3\x02 \x01(\x04R\fbreakerFence:\x06\x9a\xb5\x18\x02\b\x01\"\xdd\x02\n" +
+	"\rbreaker_fence\x18\xb3\x02 \x01(\x04R\fbreakerFence\x12)\n" +
+	"\x10breaker_since_ms\x18\xb4\x02 \x01(\x04R\x0ebreakerSinceMs:\x06\x9a\xb5\x18\x02\b\x01\"\xdd\x02\n" +
 	"\rWorkflowFacts\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\rR\x06reason\x12!\n" +
 	"\ffailed_steps\x18\x02 \x03(\tR\vfailedSteps\x12\x10\n" +

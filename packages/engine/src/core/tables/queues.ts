@@ -66,9 +66,12 @@ export interface QueueScheduler extends QueueGate {
   arrivalOf(row: number): number;
   /** An active job is about to complete, or one of its steps that had failed. */
   succeeded(row: number, hadFailed: boolean): void;
-  /** An active job or one of its steps is about to fail. Returns true if an outage excuses the failure. */
-  failed(row: number, error: Uint8Array, hadFailed: boolean): boolean;
+  /** An active job or one of its steps is about to fail. Returns why the failure uses no attempt, if it does not. */
+  failed(row: number, error: Uint8Array, hadFailed: boolean): Excuse | undefined;
 }
+
+/** In an `outage`, the job waits for its key. If one is only `suspected`, the job keeps its backoff. */
+export type Excuse = "outage" | "suspected";
 
 /** The job flag that hands a pending job over to its queue's scheduler. The queue must have one by then. */
 export const schedulerFlag = 1 << 11;

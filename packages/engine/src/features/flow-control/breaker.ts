@@ -2,8 +2,9 @@
 //
 // - A key trips after several failures without a success between them. The breaker counts each job once, because a job that
 //   fails again may be bad.
-// - An outage is over when a job that had failed succeeds, or when an operator resets the key. The provider was to blame, so
-//   the key forgives all earlier failures, and each of their jobs can count once more.
+// - After a trip, it is in doubt whether the provider or the jobs were to blame, and every failure counts. If a job that had
+//   failed succeeds, it was the provider, so the key forgives all earlier failures and their jobs can count once more. If as
+//   many other jobs succeed as it takes to trip, it was the jobs.
 // - Only a job's very first failure uses an attempt when it counts, so repeated trips cannot wear a job down.
 // - A tripped key is closed, except for one probe after each pause (`probes.ts`), and its failures use no attempts.
 // - A successful probe starts the recovery, in which each success makes room for one more job.
@@ -11,10 +12,12 @@
 // A key that has not failed lately has no row in `breakerTable`, and while no key has one, a job that succeeds costs nothing here.
 
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
+import { updateFacts } from "../../core/document.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8, noBytes, textOf, truncateText } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { ensure } from "../../core/tables/invariant.js";
+import type { Excuse } from "../../core/tables/queues.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { none } from "./columns.js";
 import { fullCapacityOf, refreshKey, removeBreaker } from "./keys.js";
@@ -34,8 +37,25 @@ export interface GuardedUse {
   cost: number;
 }
 
-/** Counts a failure for one key of a job. Returns true if it is part of an outage, so that it uses no attempt. */
-export function countFailure(flow: FlowState, row: number, use: GuardedUse, error: Uint8Array, hadFailed: boolean) {
+/** Counts the failure of an active job or of its step. Returns why it uses no attempt, if it does not. */
+export function countFailure(flow: FlowState, row: number, uses: GuardedUse[], error: Uint8Array, hadFailed: boolean) {
+  const { s } = flow;
+  const sinceMs = (hadFailed && s.job(row).document.breakerSinceMs) || s.servingMs;
+  let excuse: Excuse | undefined;
+  // A customer's own outage must not also trip a key that all customers share, so such keys come last.
+  const isShared = ({ key }: GuardedUse): number => Number(flow.keys.name(key) === "");
+  for (const use of uses.toSorted((a, b) => isShared(a) - isShared(b))) {
+    const isExcused = countForKey(flow, row, use, error, hadFailed);
+    const isTripped = use.limit.breakerOf(use.key)?.isTripped;
+    if (isExcused && s.servingMs < sinceMs + use.limit.breakerOptions!.giveUpMs)
+      excuse = isTripped ? "outage" : "suspected";
+    if (isTripped) break;
+  }
+  updateFacts(s, row, { breakerFence: s.jobs.fence(row), breakerSinceMs: sinceMs });
+  return excuse;
+}
+
+function countForKey(flow: FlowState, row: number, use: GuardedUse, error: Uint8Array, hadFailed: boolean): boolean {
   const { s, keys } = flow;
   const { limit, key } = use;
   const options = limit.breakerOptions!;
@@ -44,13 +64,16 @@ export function countFailure(flow: FlowState, row: number, use: GuardedUse, erro
     noteOutage(s, known, error);
     return s.logTimeMs < known.trippedMs + options.giveUpMs;
   }
-  if (hadFailed && hasCounted(s, row, known?.forgivenFence ?? 0)) return false;
+  const { breakerFence } = s.job(row).document;
+  const hasCounted = hadFailed && breakerFence > (known?.forgivenFence ?? 0) && !known?.doubt;
+  if (hasCounted || breakerFence === s.jobs.fence(row)) return false;
   const breaker = known ?? breakerTable.add(s, limit.namespace, keys.name(key));
   breaker.limit = limit.serial;
   limit.breakers.set(key, breaker);
   remember(s, breaker);
   if (++breaker.failures >= options.failures) {
     breaker.isTripped = true;
+    breaker.doubt ||= options.failures;
     breaker.trippedMs = s.logTimeMs;
     breaker.trippedFence = s.lastFence;
     breaker.recoveryUnits = 0;
@@ -63,16 +86,11 @@ export function countFailure(flow: FlowState, row: number, use: GuardedUse, erro
   return hadFailed;
 }
 
-/** Reports whether the breaker has seen a failure of this job that it has not forgiven. */
-function hasCounted(s: State, row: number, forgivenFence: number): boolean {
-  const { breakerFence } = s.job(row).document;
-  return breakerFence > forgivenFence || breakerFence === s.jobs.fence(row);
-}
-
-/** Keeps the latest error of a tripped key, and lets a job that has not run yet be its next probe. */
+/** Keeps the latest error of a tripped key, and lets a job that has not run yet be every other probe. */
 function noteOutage(s: State, breaker: Breaker, error: Uint8Array): void {
   breaker.bytes = truncateText(error, errorBytesMax);
-  breaker.fenceMax = breaker.lowestFenceAside = 0;
+  breaker.fenceMax = breaker.probes % 2 === 0 ? 0 : s.lastFence;
+  breaker.lowestFenceAside = 0;
   remember(s, breaker);
 }
 
@@ -109,6 +127,7 @@ export function countSuccess(flow: FlowState, row: number, use: GuardedUse, pend
     if (breaker.recoveryUnits > 0) remember(s, breaker);
     breaker.failures = 0;
     breaker.recoveryUnits = breaker.recoveryUnits > 0 && hasBacklog && isBelowLimit ? units : 0;
+    breaker.doubt = hadFailed ? 0 : Math.max(0, breaker.doubt - 1);
     if (hadFailed && breaker.forgivenFence <= breaker.trippedFence) breaker.forgivenFence = s.lastFence;
   } else removeBreaker(limit, key);
   refreshKey(flow, key);
@@ -123,7 +142,7 @@ function endTrip(breaker: Breaker): void {
 /** Lets all of a key's jobs start, and forgives their failures. Call `refreshKey` afterwards. */
 export function resetBreaker(s: State, breaker: Breaker): void {
   endTrip(breaker);
-  breaker.failures = breaker.recoveryUnits = 0;
+  breaker.failures = breaker.recoveryUnits = breaker.doubt = 0;
   breaker.forgivenFence = s.lastFence;
   remember(s, breaker);
 }

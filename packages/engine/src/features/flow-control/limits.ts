@@ -17,6 +17,7 @@ import { canAccess, findQueueNamed, isVisible, nameRefusal, patternRefusal, qual
 import type { State } from "../../core/state.js";
 import { encode, encodeUtf8, equalBytes, textOf } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
+import type { Queue } from "../../core/tables/queues.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { nameFor, ownNameFor, type Tenant, tenantOf } from "../../core/tenant.js";
 import { notePause, noteResume, type Pausable, pauseIdOf, pauseOf } from "../../lifecycle/pauses.js";
@@ -108,7 +109,9 @@ export const limitCommands = [
       if (breaker.isTripped) breaker.probeMs = Math.min(breaker.probeMs, s.logTimeMs);
     }),
   ),
-  command(method.resetLimitKey, (s, { name, key }) => changeBreaker(s, name, key, (breaker) => resetBreaker(s, breaker))),
+  command(method.resetLimitKey, (s, { name, key }) =>
+    changeBreaker(s, name, key, (breaker) => resetBreaker(s, breaker)),
+  ),
 ];
 
 export const limitQueries = [
@@ -322,12 +325,15 @@ function changeBreaker(s: State, name: string, key: string, change: (breaker: Br
   });
 }
 
-/** Forgets a key that has had no news. While jobs wait, as for a worker or a pause, its outage may still be going on. */
+/** Forgets a key that has had no news. While jobs wait, as for a worker or a late retry, its outage may still be going on. */
 export function forgetBreaker(s: State, breaker: Breaker): void {
   const flow = flowOf(s);
   const key = keyOfBreaker(flow, breaker);
-  if (pendingOfKey(flow, key) > 0) return remember(s, breaker);
-  removeBreaker(flow.limitOf(key), key);
+  const limit = flow.limitOf(key);
+  const hasJobs = (queue: Queue): boolean => queue.count.some((jobs) => jobs > 0);
+  const isInUse = flow.keys.jobs.get(key) > 0 || (key === limit.sharedKey && limit.boundQueues.keys().some(hasJobs));
+  if (breaker.isTripped ? isInUse : pendingOfKey(flow, key) > 0) return remember(s, breaker);
+  removeBreaker(limit, key);
   refreshKey(flow, key);
 }
 

@@ -1,5 +1,6 @@
-// Chooses the job with which a tripped key probes. After a failure, that is a job that has never run, or else the one whose
-// last lease is the oldest. A few bad jobs therefore cannot keep a healthy key tripped, whatever their priority.
+// Chooses the job with which a tripped key probes. Every other probe is a job that has never run, or else the one whose
+// last lease is the oldest, so a few bad jobs cannot keep a healthy key tripped, whatever their priority. The other probes
+// follow the queue's order, so new bad jobs cannot do that either.
 //
 // The scheduler does not know this order, so the jobs that it offers step aside for a moment, until it offers one whose
 // fencing token is at most `fenceMax`. That is 0 at first. If nobody was found when the moment is over, it rises to the lowest

@@ -9,11 +9,11 @@
 // Turns alone would let a group with slow jobs occupy all workers, which is why rule 2 comes first. Plain jobs, which have
 // neither limits nor a group, stay in the queue's own lists and together count as one more group with weight 1.
 
-import { updateFacts } from "../../core/document.js";
 import type { LeaseCheck } from "../../core/hooks.js";
 import type { State } from "../../core/state.js";
 import { clearedStates, JobState, jobStateNames } from "../../core/tables/job-table.js";
 import {
+  type Excuse,
   priorities,
   type Queue,
   type QueueScheduler,
@@ -337,12 +337,11 @@ export class Scheduler implements QueueScheduler {
       if (use.limit.breakerOf(use.key)) countSuccess(flow, row, use, pendingOfKey(flow, use.key), hadFailed);
   }
 
-  failed(row: number, error: Uint8Array, hadFailed: boolean): boolean {
+  failed(row: number, error: Uint8Array, hadFailed: boolean): Excuse | undefined {
     const { flow } = this;
-    if (flow.s.jobs.state(row) !== JobState.active) return false;
-    const excuses = this.guardedUsesOf(row).map((use) => countFailure(flow, row, use, error, hadFailed));
-    if (excuses.length > 0) updateFacts(flow.s, row, { breakerFence: flow.s.jobs.fence(row) });
-    return excuses.includes(true);
+    if (flow.s.jobs.state(row) !== JobState.active) return undefined;
+    const uses = this.guardedUsesOf(row);
+    return uses.length === 0 ? undefined : countFailure(flow, row, uses, error, hadFailed);
   }
 
   /** Returns the turn for a group that has just started a job or got its first job. It has neither credit nor debt. */

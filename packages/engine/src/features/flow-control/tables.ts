@@ -49,6 +49,7 @@ export const deletedQueueTable = defineTable({
  * - `trippedFence` is the newest fencing token from before the key tripped, so all later leases are probes. It is 0 before a trip.
  * - `probeMs` is when the next probe can start.
  * - `recoveryUnits` is the concurrency of a recovering key, and otherwise 0.
+ * - `doubt` is how many more jobs must succeed until the jobs that have failed are taken to be bad.
  * - `forgivenFence` is the newest fencing token from before the latest outage ended. Failures up to it are forgiven.
  * - `fenceMax`, `lowestFenceAside` and `asideUntilMs` choose the job for the next probe. See `probes.ts`.
  */
@@ -66,7 +67,7 @@ export const breakerTable = defineTable({
     "lowestFenceAside",
     "asideUntilMs",
   ],
-  integers: ["failures", "probes", "recoveryUnits"],
+  integers: ["failures", "probes", "recoveryUnits", "doubt"],
   flags: ["isTripped"],
 });
 export type Breaker = RowIn<typeof breakerTable>;

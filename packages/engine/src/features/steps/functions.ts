@@ -85,15 +85,17 @@ export function finishFunction(run: Run, step: Step, finish: Omit<Finish, "name"
   const { failures: before, maxAttempts, irreversible } = readStep(step);
   const attempts = maxAttempts || s.jobs.maxRetries(row);
   const isOwnError = error !== undefined && !discard && !isLost;
-  const isOutage = isOwnError && scheduler?.failed(row, encodeUtf8(error), hasFailed(step)) && attempts > 1;
-  const failures = error === undefined || isOutage ? before : before + 1;
-  if (error !== undefined && !isOutage && (discard || failures >= attempts)) {
+  const excuse = isOwnError ? scheduler?.failed(row, encodeUtf8(error), hasFailed(step)) : undefined;
+  const isExcused = excuse !== undefined && attempts > 1;
+  const failures = error === undefined || isExcused ? before : before + 1;
+  if (error !== undefined && !isExcused && (discard || failures >= attempts)) {
     const reason = discard ? FailureReason.DISCARDED : FailureReason.EXHAUSTED;
     finishStep(run, step, { ...cost, ...failed(reason, error), failures });
     if (discard && irreversible) reviewPins(run);
     return;
   }
   run.journal.hasAdvanced ||= error !== undefined;
+  const isOutage = excuse === "outage";
   const waitMs = isOutage ? Math.max(outageRetryMs, retryAfterMs ?? 0) : (retryAfterMs ?? backoffMs(s, row, failures));
   const dueMs = s.logTimeMs + waitMs;
   changeStep(run, step, { ...cost, ...(error !== undefined && { error, failures }), deadline: toTimestamp(dueMs) });

@@ -93,6 +93,9 @@ export class JobDocumentReader extends Reader {
   breakerFence = -0;
   breakerFenceLo = -0;
   breakerFenceHi = -0;
+  breakerSinceMs = -0;
+  breakerSinceMsLo = -0;
+  breakerSinceMsHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -174,6 +177,9 @@ export class JobDocumentReader extends Reader {
     this.breakerFence = 0;
     this.breakerFenceLo = 0;
     this.breakerFenceHi = 0;
+    this.breakerSinceMs = 0;
+    this.breakerSinceMsLo = 0;
+    this.breakerSinceMsHi = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -918,6 +924,25 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
+        case 308: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8388608) !== 0) this.hasUnknown = true;
+          seen |= 8388608;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.breakerSinceMs = this.breakerSinceMsLo = short >> 2;
+            this.breakerSinceMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.breakerSinceMs = this.hi * 4294967296 + this.lo;
+            this.breakerSinceMsLo = this.lo;
+            this.breakerSinceMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         case 360: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2097152) !== 0) this.hasUnknown = true;
@@ -1050,6 +1075,7 @@ export const JobDocumentTag = {
   movedIndex: 2448,
   changedIndex: 2880,
   breakerFence: 2456,
+  breakerSinceMs: 2464,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -1097,6 +1123,7 @@ export interface JobDocumentInit {
   movedIndex?: number | bigint;
   changedIndex?: number | bigint;
   breakerFence?: number | bigint;
+  breakerSinceMs?: number | bigint;
 }
 
 let failuresOfJobDocument = 0;
@@ -1150,6 +1177,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.undoingResultJson !== undefined && init.undoingResultJson.length > 0) putStringOrBytes(w, 2018, init.undoingResultJson);
   if (init.movedIndex !== undefined && init.movedIndex != 0) putInt64OrBigInt(w, 2448, init.movedIndex);
   if (init.breakerFence !== undefined && init.breakerFence != 0) putInt64OrBigInt(w, 2456, init.breakerFence);
+  if (init.breakerSinceMs !== undefined && init.breakerSinceMs != 0) putInt64OrBigInt(w, 2464, init.breakerSinceMs);
   if (init.changedIndex !== undefined && init.changedIndex != 0) putInt64OrBigInt(w, 2880, init.changedIndex);
 }
 
