@@ -1570,8 +1570,8 @@ type LimitOptions struct {
 	// 1,000,000.
 	BreakerFailures int
 
-	// BreakerGiveUp is how long a key can stay tripped before its failures use attempts again. The default is a
-	// day. The longest allowed duration is 366 days.
+	// BreakerGiveUp is how long a key can stay tripped, or a job can keep failing, before failures use attempts
+	// again. The default is a day. The longest allowed duration is 366 days.
 	BreakerGiveUp time.Duration
 }
 

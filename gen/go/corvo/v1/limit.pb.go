@@ -782,7 +782,8 @@ type PutLimitRequest struct {
 	// How many jobs of a key must fail in a row to trip the circuit breaker. A job or step that keeps failing counts
 	// only once, until an outage has ended. The default is 5.
 	BreakerFailures uint32 `protobuf:"varint,9,opt,name=breaker_failures,json=breakerFailures,proto3" json:"breaker_failures,omitempty"`
-	// How long a key can stay tripped before its failures use attempts again, in milliseconds. The default is a day.
+	// How long a key can stay tripped, or a job can keep failing, before failures use attempts again, in milliseconds.
+	// The default is a day.
 	BreakerGiveUpMs int64 `protobuf:"varint,10,opt,name=breaker_give_up_ms,json=breakerGiveUpMs,proto3" json:"breaker_give_up_ms,omitempty"`
 	// Saves the change only if the limit still has this `version`, and otherwise fails with `SETTING_CHANGED`. Use `none`
 	// to require that it does not exist yet.

@@ -3638,8 +3638,8 @@ export interface LimitOptions extends ChangeOptions {
    */
   breakerFailures?: number;
   /**
-   * How long a key can stay tripped before its failures use attempts again, in milliseconds. The default is a
-   * day. The longest allowed duration is 366 days.
+   * How long a key can stay tripped, or a job can keep failing, before failures use attempts again, in
+   * milliseconds. The default is a day. The longest allowed duration is 366 days.
    */
   breakerGiveUpMs?: number;
 }

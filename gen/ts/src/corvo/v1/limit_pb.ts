@@ -549,7 +549,8 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
   breakerFailures: number;
 
   /**
-   * How long a key can stay tripped before its failures use attempts again, in milliseconds. The default is a day.
+   * How long a key can stay tripped, or a job can keep failing, before failures use attempts again, in milliseconds.
+   * The default is a day.
    *
    * @generated from field: int64 breaker_give_up_ms = 10;
    */

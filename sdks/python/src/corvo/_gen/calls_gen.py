@@ -1132,8 +1132,8 @@ class Limits(Calls):
             breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. A job or
                 step that keeps failing counts only once, until an outage has ended. The default is 5. The
                 largest allowed value is 1,000,000.
-            breaker_give_up: How long a key can stay tripped before its failures use attempts again, in
-                seconds. The default is a day. The longest allowed duration is 366 days.
+            breaker_give_up: How long a key can stay tripped, or a job can keep failing, before failures use
+                attempts again, in seconds. The default is a day. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3203,8 +3203,8 @@ class SyncLimits(SyncCalls):
             breaker_failures: How many jobs of a key must fail in a row to trip the circuit breaker. A job or
                 step that keeps failing counts only once, until an outage has ended. The default is 5. The
                 largest allowed value is 1,000,000.
-            breaker_give_up: How long a key can stay tripped before its failures use attempts again, in
-                seconds. The default is a day. The longest allowed duration is 366 days.
+            breaker_give_up: How long a key can stay tripped, or a job can keep failing, before failures use
+                attempts again, in seconds. The default is a day. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
