@@ -154,6 +154,8 @@ async function addWaitingJobs(api: Api, { jobs }: Scenario): Promise<void> {
   const options = { payload: large, priority: "high", expire_after: "100h", time_limit_ms: hourMs };
   jobs.pending = await api.add("plain", { ...options, unique_key: "only", unique_period: 36_000 });
   jobs.delayed = await api.add("plain", { delay_ms: hourMs, callback_url: "http://localhost:9/done" });
+  const envelope = { codecs: [{ name: "encryption", key_id: "acme-1" }], data: "c2VjcmV0" };
+  jobs.encoded = await api.add("encoded", { payload: undefined, encoded_payload: envelope });
   jobs.changed = await api.add("plain");
   await api.post("jobs/change", { job_id: jobs.changed, delay_ms: hourMs, priority: "low", payload: large });
   jobs.held = await api.add("plain");

@@ -35,7 +35,8 @@ var notOffered = map[string][]string{
 		"ListQueuesRequest.trend", "GetQueueRequest.trend", "SearchJobsRequest.why", "DeleteApiKeyRequest.by_name",
 		"DeclareSchedulesRequest.take_over", "ListQueuesRequest.pattern", "RetryJobRequest.seen", "MoveJobRequest.seen",
 		"DeleteJobRequest.seen", "BulkRequest.seen", "ClearQueueRequest.token", "ClearQueuesRequest.token",
-		"DestroyQueueRequest.token", "DeleteSignalsRequest.max_signals",
+		"DestroyQueueRequest.token", "DeleteSignalsRequest.max_signals", "ChangeJobRequest.seen",
+		"SetRoleRequest.hide_data",
 	},
 	"only package client creates chains": {"EnqueueRequest.chain"},
 	"only a worker sets it": {
