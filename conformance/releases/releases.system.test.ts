@@ -130,6 +130,14 @@ async function finishJobs(server: TestServer, { jobs, leases, tenantKey }: Recor
     await api.post(`ack/${jobs.handedBack}`, { fence: (await api.take("redeployed")).fence });
   }
 
+  if (jobs.encoded !== undefined) {
+    expect(await api.take("encoded")).toBeUndefined();
+    await server.advance(10_000); // The fetch without a codec has postponed the job.
+    const lease = await api.post("fetch", { queues: ["encoded"], worker_id: "with-codec", can_decode: true });
+    expect(lease.encoded_payload.data).toBe("c2VjcmV0");
+    await api.post(`ack/${jobs.encoded}`, { fence: lease.fence });
+  }
+
   const queues = "plain linked chain-end callbacks paused.mail agents costly limited hourly".split(" ");
   if (jobs.tripping !== undefined) {
     // The key is still tripped, so a job that has run before first lets any other job go ahead as the probe.

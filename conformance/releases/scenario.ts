@@ -39,6 +39,8 @@ async function addAccess(api: Api, scenario: Scenario): Promise<void> {
   await api.post("namespaces", { name: "acme" });
   await api.put("namespaces/acme/rate-limit", { read_rps: 900, read_burst: 900, write_rps: 900, write_burst: 900 });
   await api.post("auth/roles", { name: "painter", permissions: [{ resource: "queues", actions: ["read", "pause"] }] });
+  const permissions = [{ resource: "jobs", actions: ["read"] }];
+  await api.post("auth/roles", { name: "support", permissions, hide_data: true });
   const key = await api.post("auth/keys", { name: "acme-app", namespace: "acme", role: "app" });
   await api.post(`auth/keys/${key.key_hash}/roles`, { role: "painter" });
   await api.post("auth/keys", { name: "scoped", role: "worker", queue_scope: "mail.*" });
@@ -155,7 +157,7 @@ async function addWaitingJobs(api: Api, { jobs }: Scenario): Promise<void> {
   jobs.pending = await api.add("plain", { ...options, unique_key: "only", unique_period: 36_000 });
   jobs.delayed = await api.add("plain", { delay_ms: hourMs, callback_url: "http://localhost:9/done" });
   const envelope = { codecs: [{ name: "encryption", key_id: "acme-1" }], data: "c2VjcmV0" };
-  jobs.encoded = await api.add("encoded", { payload: undefined, encoded_payload: envelope });
+  jobs.encoded = await api.add("encoded", { encoded_payload: envelope });
   jobs.changed = await api.add("plain");
   await api.post("jobs/change", { job_id: jobs.changed, delay_ms: hourMs, priority: "low", payload: large });
   jobs.held = await api.add("plain");
