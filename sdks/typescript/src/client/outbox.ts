@@ -77,7 +77,8 @@ export interface EncodingOutbox {
 }
 
 /** Returns an outbox that encodes jobs with a client's codec. It sends no request through that client. */
-function encodedBy({ coder }: CorvoClient): EncodingOutbox {
+function encodedBy(client: CorvoClient): EncodingOutbox {
+  const { coder } = client;
   return {
     add(tx, ...job) {
       const transaction = transactionOf(tx);
