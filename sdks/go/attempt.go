@@ -44,7 +44,7 @@ func (a attempt) Run(ctx context.Context) {
 	err := steps.ErrGoexit
 	defer func() { // also runs after runtime.Goexit
 		ack, o := endingOf(d, d.afterHandler(err))
-		if ack != nil && w.client.o.Coder != nil {
+		if ack != nil && w.client.hasCodec() {
 			ack, o = d.encoded(ack)
 		}
 		d.leased.Cancel(nil)

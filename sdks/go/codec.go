@@ -169,3 +169,6 @@ func (o Offload) Decode(ctx context.Context, encoded Encoded) (string, error) {
 }
 
 func objectName(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
+
+// hasCodec also accepts a client that has not connected, with which a worker can try its handlers.
+func (c *Client) hasCodec() bool { return c != nil && c.o != nil && c.o.Coder != nil }

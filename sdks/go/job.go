@@ -64,7 +64,7 @@ type deliveryState struct {
 func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
 	d := decodeDelivery(j)
 	d.client, d.checkpoint, d.tags, d.stepsCursor = c, j.CheckpointJson, j.TagsJson, j.StepsCursor
-	if c != nil && c.o.Coder != nil {
+	if c.hasCodec() {
 		d.undecoded = j
 	}
 	return d
