@@ -7,7 +7,7 @@ import { main, root } from "./lib.mjs";
 /** The folders of `sdks/go`, lowest layer first. */
 const layers = [
   ["internal/core"],
-  ["internal/convert"],
+  ["internal/convert", "codec"],
   ["internal/transport"],
   ["internal/jobs"],
   ["internal/enqueue"],

@@ -35,6 +35,7 @@ export const sdkModules = {
   Go: [
     go("", "The client, workers and steps"),
     go("/admin", "Queues, limits, budgets, access and search"),
+    go("/codec", "Encrypting and offloading values"),
     go("/outbox", "Enqueueing in a database transaction"),
     go("/corvootel", "Tracing with OpenTelemetry"),
     go("/corvotest", "Tests with or without a server"),

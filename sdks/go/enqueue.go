@@ -126,9 +126,9 @@ func (c *Client) EnqueueBatch(
 		return answer.BatchId, enqueuedOf(answer), nil
 	}
 	// The server takes no empty list.
-	batchID, err = c.Batches.Create(ctx, callback, RequestIDOption(requestID))
+	batchID, err = c.Batches.Create(ctx, callback, requestIDOption(requestID))
 	if batchID != "" { // a dry run makes none
-		_, err = c.Batches.Seal(ctx, batchID, RequestIDOption(batchID+"/seal"))
+		_, err = c.Batches.Seal(ctx, batchID, requestIDOption(batchID+"/seal"))
 	}
 	return batchID, nil, err
 }

@@ -61,7 +61,7 @@ const (
 	JobFailed Reason = "JOB_FAILED" // The job that Client.Call waited for is dead or cancelled.
 	// ResultNotStored says that the job has completed, but its result could not be stored. Do not run it again.
 	ResultNotStored Reason = "RESULT_NOT_STORED"
-	// CodecFailed says that a [Codec] could not encode or decode a value, or that the client lacks the codec.
+	// CodecFailed says that a codec could not encode or decode a value, or that the client lacks the codec.
 	CodecFailed Reason = "CODEC_FAILED"
 )
 

@@ -59,17 +59,17 @@ func WithWeight(weight int) HandlerOption {
 	return handlerOption(func(h *handler) { h.weight = weight })
 }
 
-// OnErrorOption is the option that [WithOnError] returns. It is valid for handlers and for workers.
-type OnErrorOption func(error) error
+// onErrorOption is the option that [WithOnError] returns. It is valid for handlers and for workers.
+type onErrorOption func(error) error
 
 // WithOnError sets a function that turns a handler's errors into outcomes, such as [Discard] for errors that a retry
 // cannot fix. You can pass it to [Handle] and to [NewWorker]. The handler's function is asked first, and then the
 // worker's. If both return nil, the attempt fails as usual. Neither is called for an outcome that the handler returns
 // itself.
-func WithOnError(outcome func(err error) error) OnErrorOption { return outcome }
+func WithOnError(outcome func(err error) error) onErrorOption { return outcome }
 
-func (f OnErrorOption) applyToHandler(h *handler)      { h.onError = f }
-func (f OnErrorOption) applyToWorker(o *workerOptions) { o.onError = f }
+func (f onErrorOption) applyToHandler(h *handler)      { h.onError = f }
+func (f onErrorOption) applyToWorker(o *workerOptions) { o.onError = f }
 
 // Handle registers the handler for the jobs with payload type P. Returning nil completes the job with the result from
 // [Delivery.SetResult]. Returning an error fails the attempt, unless the error is an outcome such as [Snooze]. A panic

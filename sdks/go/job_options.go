@@ -33,7 +33,7 @@ func WithOptions(options ...EnqueueOption) EnqueueOption {
 	})
 }
 
-func (id RequestIDOption) applyToJob(job *corvov1.EnqueueRequest) error {
+func (id requestIDOption) applyToJob(job *corvov1.EnqueueRequest) error {
 	job.RequestId = string(id)
 	return atMost("request_id", string(id), 128)
 }

@@ -230,12 +230,12 @@ func WithIfState(states ...JobState) CallOption {
 	return fieldOption{"WithIfState", "if_state", states}
 }
 
-// RequestIDOption is the option that [WithRequestID] returns. It is valid for new jobs and for other changes.
-type RequestIDOption string
+// requestIDOption is the option that [WithRequestID] returns. It is valid for new jobs and for other changes.
+type requestIDOption string
 
 // WithRequestID makes it safe for your application to retry a call, even after a restart. For one hour, a request with
 // the same ID (at most 128 bytes) and content returns the first response and changes nothing. Use the ID of whatever
 // caused the call, such as a message or a row. Default: a random ID, which makes only the client's own retries safe.
-func WithRequestID(id string) RequestIDOption { return RequestIDOption(id) }
+func WithRequestID(id string) requestIDOption { return requestIDOption(id) }
 
-func (id RequestIDOption) applyToCall(o *callOptions) { o.requestID = string(id) }
+func (id requestIDOption) applyToCall(o *callOptions) { o.requestID = string(id) }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/codec"
 	"corvo.dev/corvo/outbox"
 )
 
@@ -55,8 +56,8 @@ func TestAddPgxInsertsOnlyValidJobsAndReturnsTheErrorOfTheDatabase(t *testing.T)
 }
 
 func TestEncodedAppliesTheCodecOfAClient(t *testing.T) {
-	client, err := corvo.Connect(corvo.WithCodec(corvo.Encryption{
-		KeyID: func(corvo.CodecContext) string { return "k1" },
+	client, err := corvo.Connect(corvo.WithCodec(codec.Encryption{
+		KeyID: func(codec.Context) string { return "k1" },
 		Key:   func(context.Context, string) ([]byte, error) { return make([]byte, 32), nil },
 	}))
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"corvo.dev/corvo"
+	"corvo.dev/corvo/codec"
 )
 
 // codecWords describes the codecs that a case asks for.
@@ -21,10 +21,10 @@ type codecWords struct {
 
 var errStoreDown = errors.New("the store is down")
 
-func (w codecWords) codecs() (codecs []corvo.Codec) {
+func (w codecWords) codecs() (codecs []codec.Codec) {
 	if w.Keys != nil {
-		codecs = append(codecs, corvo.Encryption{
-			KeyID: func(job corvo.CodecContext) string {
+		codecs = append(codecs, codec.Encryption{
+			KeyID: func(job codec.Context) string {
 				tag, _ := job.Tags[w.KeyTag].(string)
 				return cmp.Or(w.KeyID, tag)
 			},
@@ -41,9 +41,9 @@ func (w codecWords) codecs() (codecs []corvo.Codec) {
 	}
 	var objects sync.Map
 	var puts atomic.Int64
-	return append(codecs, corvo.Offload{
+	return append(codecs, codec.Offload{
 		AboveBytes: w.AboveBytes,
-		Put: func(_ context.Context, name string, content []byte, _ corvo.CodecContext) error {
+		Put: func(_ context.Context, name string, content []byte, _ codec.Context) error {
 			if puts.Add(1) <= w.FailedPuts {
 				return errStoreDown
 			}

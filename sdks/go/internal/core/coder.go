@@ -18,21 +18,21 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// Codec is corvo.Codec.
+// Codec is codec.Codec.
 type Codec interface {
 	Name() string
 	Encode(ctx context.Context, text string, job CodecContext) (*Encoded, error)
 	Decode(ctx context.Context, encoded Encoded) (string, error)
 }
 
-// CodecContext is corvo.CodecContext.
+// CodecContext is codec.Context.
 type CodecContext struct {
 	Queue string
 	Tags  map[string]any
 	Seed  string
 }
 
-// Encoded is corvo.Encoded.
+// Encoded is codec.Encoded.
 type Encoded struct{ Data, KeyID string }
 
 // EncodedMark comes before the envelope of an encoded value. JSON never starts with it.
