@@ -34,8 +34,9 @@ export class FairQueue<Item> {
   /** Removes and returns the oldest item of the next client, or undefined if the queue is empty. */
   take(): Item | undefined {
     for (const [client, items] of this.#waiting) {
-      this.#waiting.delete(client);
       const item = items.shift();
+      if (items.length > 0 && this.#waiting.size === 1) return item; // Moving a key makes the map allocate.
+      this.#waiting.delete(client);
       if (items.length > 0) this.#waiting.set(client, items);
       return item;
     }

@@ -35,6 +35,7 @@ export * from "./request-id.js";
 export { retryAfterMsOf } from "./retry-after.js";
 export * from "./short-copy.js";
 export { putRejectedUpdate } from "./step-action.js";
+export * from "./to-bytes.js";
 export * from "./to-message.js";
 export * from "./utf8.js";
 export * from "./validation/index.js";

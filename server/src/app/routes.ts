@@ -28,13 +28,13 @@ import { UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Listener, Route } from "@corvo/transport";
-import { audit, auditedJobQueue } from "../api/interceptors/audit.js";
+import { audit, auditedJobQueue, isAudited } from "../api/interceptors/audit.js";
 import { fieldLimits } from "../api/interceptors/field-limits.js";
 import { logIndex } from "../api/interceptors/log-index.js";
 import { oneChange } from "../api/interceptors/one-change.js";
 import { readTurns } from "../api/interceptors/read-turns.js";
 import { tokenSignals } from "../api/interceptors/token-signals.js";
-import { unknownQueues } from "../api/interceptors/unknown-queues.js";
+import { mayNameQueues, unknownQueues } from "../api/interceptors/unknown-queues.js";
 import { liveService } from "../api/live/service.js";
 import { callFramesRoute } from "../api/native/call-frames.js";
 import type { NativeDeps } from "../api/native/deps.js";
@@ -72,7 +72,7 @@ import { subscriptionService } from "../codeq/subscriptions.js";
 import { taskRoutes } from "../codeq/tasks.js";
 import type { RpcDeps } from "../rpc/deps.js";
 import { deriveMethod } from "../rpc/derived-methods.js";
-import { methodRoute, serviceRoutes } from "../rpc/service.js";
+import { methodRoute, onlyFor, serviceRoutes } from "../rpc/service.js";
 import { belongsToServer } from "../shards/methods.js";
 import type { Tracing } from "../tracing/spans.js";
 import { producerStreamMethods, workerStreamMethods } from "../util/codeq-streams.js";
@@ -123,7 +123,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
   const { clock } = rpc;
   const tracing = traces === undefined ? [] : [traces.interceptor];
   const interceptors = [
-    audit(rpc.guard),
+    onlyFor(isAudited, audit(rpc.guard)),
     ...tracing,
     // `fieldLimits` must run before any interceptor that can make a request wait. A decoded request can take much more
     // memory than the server has reserved for it, so an oversized request must be rejected immediately instead of
@@ -132,8 +132,8 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     tokenSignals,
     logIndex(rpc),
     readTurns(rpc),
-    unknownQueues(rpc),
-    auditedJobQueue(rpc),
+    onlyFor(mayNameQueues, unknownQueues(rpc)),
+    onlyFor(isAudited, auditedJobQueue(rpc)),
   ];
   const settings = [settingChanges(services, ofServer.rpc), settingVersions];
   const ofAccess = [...interceptors, oneChange(rpc), ...settings];

@@ -1,9 +1,10 @@
 // Writes the audit log, which records who changed what. Shard 0 stores it for the whole server.
 
 import { create, type DescMethod, ScalarType, toBinary } from "@bufbuild/protobuf";
+import { encodeAuditEntry } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { type AuditEntry, AuditEntrySchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
 import { AuditChangeSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
-import { type Clock, isRefusal, packBulkBlock, Verb } from "@corvo/protocol";
+import { bytesOf, type Clock, isRefusal, packBulkBlock, Verb } from "@corvo/protocol";
 import { type Call, methodPath } from "@corvo/transport";
 import type { CommandRelay } from "../cluster/relay.js";
 import { defaultNamespace, type Principal } from "./principal.js";
@@ -120,7 +121,7 @@ export class AuditLog {
       namespace,
       principal,
       requestHash: undefined,
-      body: toBinary(AuditEntrySchema, entry),
+      body: bytesOf(encodeAuditEntry, entry),
     };
     const written = this.target.call(command).then((outcome) => {
       if (!isRefusal(outcome) || outcome.reason === "READ_ONLY") return;

@@ -8,7 +8,6 @@ import {
   type DescService,
   fromBinary,
   type MessageShape,
-  toBinary,
 } from "@bufbuild/protobuf";
 import type { HandlerContext as ConnectContext } from "@connectrpc/connect";
 import { requestIdReused } from "@corvo/engine";
@@ -25,6 +24,7 @@ import {
   isRefusal,
   type Refusal,
   shortCopy,
+  toBytes,
   type ValidRequest,
   Verb,
 } from "@corvo/protocol";
@@ -72,7 +72,7 @@ export function command<I extends DescMessage, O extends DescMessage>(
 ): (request: MessageShape<I>, context: ConnectContext) => Promise<MessageShape<O>> {
   const { handle } = commandHandler(deps, rule);
   return async (request, context) =>
-    fromBinary(method.output, await handle(callOf(context), toBinary(method.input, request)));
+    fromBinary(method.output, await handle(callOf(context), toBytes(method.input, request)));
 }
 
 /**

@@ -1,6 +1,6 @@
 // Adapts Connect service implementations, which work on messages, to the transport's handlers, which work on bytes.
 import { TransformStream } from "node:stream/web";
-import { create, type DescMethod, type DescService, type Message, toBinary } from "@bufbuild/protobuf";
+import { create, type DescMethod, type DescService, type Message } from "@bufbuild/protobuf";
 import {
   createMethodImplSpec,
   type Interceptor,
@@ -9,7 +9,7 @@ import {
   type ServiceImpl,
   type UnaryResponse,
 } from "@connectrpc/connect";
-import type { Clock } from "@corvo/protocol";
+import { type Clock, toBytes } from "@corvo/protocol";
 import {
   type BidiHandler,
   type Call,
@@ -31,12 +31,19 @@ type Implementation<Kind> = Extract<MethodImplSpec, { kind: Kind }>;
  */
 export type Handlers<S extends DescService> = Partial<ServiceImpl<S>>;
 
+/** Each interceptor costs a call a few promises, so one that concerns only some methods can say which. */
+type MethodInterceptor = Interceptor & { appliesTo?: (method: DescMethod) => boolean };
+
+/** Leaves an interceptor out of the routes of all other methods. */
+export const onlyFor = (appliesTo: (method: DescMethod) => boolean, interceptor: Interceptor): MethodInterceptor =>
+  Object.assign(interceptor, { appliesTo });
+
 /** Returns the routes for those methods of a service that are in `handlers`. */
 export function serviceRoutes<S extends DescService>(
   clock: Clock,
   service: S,
   handlers: Handlers<S>,
-  interceptors: readonly Interceptor[] = [],
+  interceptors: readonly MethodInterceptor[] = [],
 ): Route[] {
   return service.methods
     .filter((method) => method.localName in handlers)
@@ -48,13 +55,13 @@ export function methodRoute(
   clock: Clock,
   method: DescMethod,
   implementation: unknown,
-  interceptors: readonly Interceptor[],
+  interceptors: readonly MethodInterceptor[],
 ): Route {
   const spec = createMethodImplSpec(method, implementation as MethodImpl<DescMethod>);
   return { method, handler: handlerOf(clock, spec, interceptors), hot: false };
 }
 
-function handlerOf(clock: Clock, spec: MethodImplSpec, interceptors: readonly Interceptor[]): Handler {
+function handlerOf(clock: Clock, spec: MethodImplSpec, interceptors: readonly MethodInterceptor[]): Handler {
   switch (spec.kind) {
     case "unary":
       return unary(clock, spec, interceptors);
@@ -70,12 +77,14 @@ function handlerOf(clock: Clock, spec: MethodImplSpec, interceptors: readonly In
 function unary(
   clock: Clock,
   { method, impl }: Implementation<"unary">,
-  interceptors: readonly Interceptor[],
+  interceptors: readonly MethodInterceptor[],
 ): UnaryHandler {
   const run = async (request: InterceptedCall): Promise<UnaryResponse> =>
     new InterceptedResponse(request, create(method.output, await impl(request.message, request.context)));
   type Next = ReturnType<Interceptor>;
-  const intercepted = interceptors.reduceRight((next, interceptor) => interceptor(next), run as Next);
+  const intercepted = interceptors
+    .filter(({ appliesTo }) => appliesTo?.(method) ?? true)
+    .reduceRight((next, interceptor) => interceptor(next), run as Next);
   return {
     kind: "unary",
     async handle(call, bytes) {
@@ -86,7 +95,7 @@ function unary(
             ? decode(method.input, bytes)
             : await whileWanted(call, decodeSteps(method.input, bytes));
         const response = await intercepted(new InterceptedCall(context, method, request));
-        return toBinary(method.output, response.message as Message);
+        return toBytes(method.output, response.message as Message);
       } finally {
         context.sendHeaders();
       }

@@ -5,6 +5,7 @@ import { type DescField, type DescMessage, getOption, ScalarType } from "@bufbui
 import type { GenExtension } from "@bufbuild/protobuf/codegenv2";
 import type { FieldOptions } from "@bufbuild/protobuf/wkt";
 import type { GeneratedFile, Printable, Schema } from "@bufbuild/protoplugin";
+import { importDecoder } from "./decoders.ts";
 import { capital, is64, isOptional, isText, tagOf } from "./names.mjs";
 
 interface Rules {
@@ -73,13 +74,7 @@ function printGetters(f: GeneratedFile, request: DescMessage, name: string, targ
   f.print("\n/** Returns `", target, "`. */");
   f.print("export function ", prefix, "Options", parameter, f.importShape(request), " | undefined {");
   f.print("  const bytes = ", prefix, "OptionBytes(r);");
-  f.print(
-    "  return bytes && ",
-    f.import("fromBinary", "@bufbuild/protobuf"),
-    "(",
-    f.importSchema(request),
-    ", bytes);",
-  );
+  f.print("  return bytes && ", importDecoder(f, request), "(bytes);");
   f.print("}");
 }
 

@@ -1,14 +1,16 @@
 // A buf plugin that generates readers and writers that create no objects. Every message with `option
 // (corvo.options.v1.message) = {fast: true}` gets a writer, and those in read-messages.ts get a reader. So do the
-// messages inside them. runtime.ts explains how to use the generated code.
+// messages inside them. Those of short methods need no option. runtime.ts explains how to use the generated code.
 
 import { readFileSync } from "node:fs";
 import { getExtension, hasExtension, ScalarType } from "@bufbuild/protobuf";
 import { createEcmaScriptPlugin, runNodeJs } from "@bufbuild/protoplugin";
+import { printDecoders } from "./decoders.ts";
 import { printEncoder } from "./encoder.mjs";
 import { printOptionMasks } from "./option-masks.ts";
 import { withReaders } from "./read-messages.ts";
 import { printReader } from "./reader.mjs";
+import { printShortTables, shortMessagesOf } from "./short-methods.ts";
 import { printShownOptions } from "./shown-options.ts";
 
 const runtimePath = "corvo/fast/runtime";
@@ -16,15 +18,18 @@ const runtimePath = "corvo/fast/runtime";
 runNodeJs(createEcmaScriptPlugin({ name: "protoc-gen-corvo-fast", version: "v1", generateTs }));
 
 function generateTs(schema) {
-  const messages = fastMessages(schema);
+  const short = shortMessagesOf(schema);
+  const messages = fastMessages(schema, [...short.requests, ...short.responses]);
   if (messages.size === 0) return;
   const runtime = schema.generateFile(`${runtimePath}.ts`);
   runtime.print(`// @generated from tools/protogen/fast/runtime.ts. Do not edit.`);
   runtime.print(readFileSync(new URL("./runtime.ts", import.meta.url), "utf8").trimEnd());
   printOptionMasks(schema);
   printShownOptions(schema);
+  printDecoders(schema, short.responses);
+  printShortTables(schema, short);
 
-  const readMessages = withReaders(messages);
+  const readMessages = withReaders(messages, short.responses);
   const files = new Map();
   for (const message of messages) {
     const list = files.get(message.file) ?? [];
@@ -51,8 +56,8 @@ function importer(f) {
   return (message, name, typeOnly = false) => f.import(name, `./${message.file.name}_fast.js`, typeOnly);
 }
 
-/** Returns the messages that have the option and all messages inside them, in the order of the files. */
-function fastMessages(schema) {
+/** Returns the messages that have the option, `others`, and all messages inside them, in the order of the files. */
+function fastMessages(schema, others) {
   const options = schema.allFiles.find((file) => file.name === "corvo/options/v1/options");
   const extension = options?.extensions.find((one) => one.name === "message");
   const found = new Set();
@@ -62,6 +67,7 @@ function fastMessages(schema) {
     found.add(message);
     for (const field of message.fields) if (field.message) visit(field.message);
   };
+  for (const message of others) visit(message);
   for (const file of schema.files) {
     for (const message of everyMessage(file)) {
       if (

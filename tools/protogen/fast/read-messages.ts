@@ -85,10 +85,10 @@ export const readMessages = [
   "google.protobuf.Timestamp",
 ];
 
-/** Returns the messages that get a reader, out of all that have the option `fast`. */
-export function withReaders(fastMessages: Iterable<DescMessage>): Set<DescMessage> {
+/** Returns the messages that get a reader, out of all that have the option `fast`. `decoded` need one too. */
+export function withReaders(fastMessages: Iterable<DescMessage>, decoded: Iterable<DescMessage>): Set<DescMessage> {
   const byName = new Map(Array.from(fastMessages, (message) => [message.typeName, message]));
-  const found = new Set<DescMessage>();
+  const found = new Set(decoded);
   for (const name of readMessages) {
     const message = byName.get(name);
     if (message === undefined) throw new Error(`${name} is listed in read-messages.ts, but lacks the option fast`);

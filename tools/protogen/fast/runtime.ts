@@ -62,6 +62,12 @@ export function textAt(buf: Uint8Array, start: number, end: number): string {
   return start === end ? "" : decoder.decode(buf.subarray(start, end));
 }
 
+/** Returns the exact value of a 64-bit field, from the three properties that a reader has for it. */
+export function bigIntOf(value: number, lo: number, hi: number): bigint {
+  if (value === 0) return 0n;
+  return Number.isSafeInteger(value) ? BigInt(value) : (BigInt(value < 0 ? hi | 0 : hi) << 32n) | BigInt(lo);
+}
+
 /** Converts each item of a repeated field. */
 export function mapRanges<T>(
   buf: Uint8Array,

@@ -30,6 +30,7 @@ import { limits } from "../limits.js";
 import type { Reason } from "../reasons.js";
 import { isRefusal, quoted } from "../refusal.js";
 import { requestHash } from "../request-id.js";
+import { toBytes } from "../to-bytes.js";
 import { belongsToRequest, callbackWithoutQueue, validateEnqueue } from "./enqueue.js";
 import { FieldLimits } from "./field-limits.js";
 import { followUpFlowViolation } from "./flow.js";
@@ -47,7 +48,7 @@ export function messageValidator(schema: DescMessage): Validator {
     if (isRefusal(message)) return message;
     const found = fieldLimits.fault(schema, message, options) ?? messageRules.get(schema)?.(message, options);
     if (found !== undefined) return refusalOf(found);
-    const canonical = toBinary(schema, message);
+    const canonical = toBytes(schema, message);
     const body = Buffer.compare(canonical, bytes) === 0 ? bytes : canonical;
     const { requestId, validateOnly = false } = message as { requestId?: string; validateOnly?: boolean };
     const hash = requestId ? requestHash(schema, body) : undefined;

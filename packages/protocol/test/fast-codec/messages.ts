@@ -6,6 +6,8 @@ import * as logFast from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { file_corvo_internal_v1_log } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import * as flowFast from "@corvo/gen/corvo/v1/flow_fast.js";
 import { file_corvo_v1_flow } from "@corvo/gen/corvo/v1/flow_pb.js";
+import * as holdFast from "@corvo/gen/corvo/v1/hold_fast.js";
+import { file_corvo_v1_hold } from "@corvo/gen/corvo/v1/hold_pb.js";
 import * as jobApiFast from "@corvo/gen/corvo/v1/job_fast.js";
 import { file_corvo_v1_job } from "@corvo/gen/corvo/v1/job_pb.js";
 import * as queueFast from "@corvo/gen/corvo/v1/queue_fast.js";
@@ -30,6 +32,7 @@ type Exports = Record<string, unknown>;
 const sources: [DescFile, Exports][] = [
   [file_corvo_v1_worker, workerFast],
   [file_corvo_v1_flow, flowFast],
+  [file_corvo_v1_hold, holdFast],
   [file_corvo_v1_job, jobApiFast],
   [file_corvo_v1_queue, queueFast],
   [file_corvo_internal_v1_job, jobFast],

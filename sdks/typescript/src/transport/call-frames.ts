@@ -1,11 +1,12 @@
 // Sends the short calls to one server in frames, like a database's group commit. It sits below the retries and the choice
 // of a server, so each call keeps its own tries, time limit and error. Whatever a frame cannot carry goes alone, as an
 // ordinary request.
-import { clearTimeout, setTimeout } from "node:timers";
+import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { type DescMethodUnary, getOption } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import type { Transport } from "@connectrpc/connect";
 import { short } from "@corvo/gen/corvo/options/v1/short_pb.js";
+import { responseDecoders } from "@corvo/gen/corvo/v1/short_messages.js";
 import { toCorvoError } from "../core/errors.js";
 import { foreignStatus } from "../core/foreign-errors.js";
 import { outsideOfJobs } from "../core/job-scope.js";
@@ -21,6 +22,11 @@ const callsPerFrame = 128;
 /** While this many frames are open, new calls wait for the next one. They do so for `collectMs` at most. */
 const openFramesMax = 2;
 const collectMs = 10;
+/**
+ * Node writes to a socket only between turns of the event loop. If one turn woke all callers, the server would wait for
+ * the last of them, and they would then all wait for the server.
+ */
+const callersPerTurn = 16;
 /** After a frame has failed as a POST request, calls go alone for this long. An older server has no such method. */
 const pauseMs = 10_000;
 
@@ -33,6 +39,7 @@ function shortMethodOf(method: DescMethodUnary): ShortMethod | false {
       method,
       path: `/${method.parent.typeName}/${method.name}`,
       isRead: method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS,
+      decode: responseDecoders[method.output.typeName]!,
     };
     shortMethods.set(method, found);
   }
@@ -44,6 +51,8 @@ export class CallFrames {
   private readonly reads = new Lane((calls) => this.send(calls));
   private readonly changes = new Lane((calls) => this.send(calls));
   private pausedUntilMs = 0;
+  private woken = 0;
+  private nextTurn: Promise<void> | undefined;
 
   constructor(
     private readonly alone: Transport["unary"],
@@ -81,10 +90,21 @@ export class CallFrames {
       if (mayHaveRun(thrown)) for (const call of calls) call.fail(thrown);
     }
     for (let i = 0; i < calls.length; i++) {
+      while (this.nextTurn) await this.nextTurn;
       const result = results?.[i];
       if (result === undefined || result.callAlone) void calls[i].sendAlone(this.alone);
       else calls[i].finish(result);
+      if (++this.woken % callersPerTurn === 0) this.endTurn();
     }
+  }
+
+  private endTurn(): void {
+    this.nextTurn = new Promise((resolve) =>
+      setImmediate(() => {
+        this.nextTurn = undefined;
+        resolve();
+      }),
+    );
   }
 
   private async post(frame: SentFrame<CallsRequest>): Promise<Result[]> {

@@ -5,11 +5,11 @@ import type { ClientHttp2Stream } from "node:http2";
 import { type DescMethod, fromBinary } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { contentTypeStreamProto, endStreamFromJson } from "@connectrpc/connect/protocol-connect";
-import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { textAt, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { decodeFetchBatchJob } from "@corvo/gen/corvo/v1/decoders.js";
 import { encodeLifecycleStreamRequest, LifecycleStreamResponseReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { ProbeSchedule } from "../core/retry.js";
-import { decodeFetchBatchJob, text } from "./decode-job.gen.js";
 import type { Endpoint } from "./endpoint.js";
 import { Frame, type FrameRequest, type FrameResponse, frameHeaders, frameMethod, type SentFrame } from "./frames.js";
 import { cancelStream, type Http2Connection } from "./http2-connection.js";
@@ -311,6 +311,6 @@ function decode(r: LifecycleStreamResponseReader, bytes: Buffer): FrameResponse 
   for (let i = 0; i < r.outcomesCount; i++) response.outcomes.push(r.outcomes[i]);
   for (let i = 0; i < r.enqueueOutcomesCount; i++) response.enqueueOutcomes.push(r.enqueueOutcomes[i]);
   for (let i = 0; i < r.enqueuedJobIdsCount; i++)
-    response.enqueuedJobIds.push(text(bytes, r.enqueuedJobIdsStart[i], r.enqueuedJobIdsEnd[i]));
+    response.enqueuedJobIds.push(textAt(bytes, r.enqueuedJobIdsStart[i], r.enqueuedJobIdsEnd[i]));
   return response;
 }

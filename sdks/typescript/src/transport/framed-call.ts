@@ -24,6 +24,7 @@ export interface ShortMethod {
   readonly method: DescMethodUnary;
   readonly path: string;
   readonly isRead: boolean;
+  decode(response: Uint8Array): Message;
 }
 
 type Input = MessageInitShape<DescMessage>;
@@ -100,8 +101,8 @@ export class FramedCall {
       return this.reject(error);
     }
     try {
-      const { method } = this.short;
-      this.resolve(new FramedResponse(method, fromBinary(method.output, result.response), result));
+      const { method, decode } = this.short;
+      this.resolve(new FramedResponse(method, decode(result.response), result));
     } catch (cause) {
       this.reject(unavailable(cause));
     }

@@ -37,9 +37,9 @@ export const audit =
   (next) =>
   async (request) => {
     const call = callIn(request.contextValues);
-    const { audited, isOfServer, successStatus } = rulesOf(request.method);
+    const { isOfServer, successStatus } = rulesOf(request.method);
     const caller = principalOf(call);
-    if (request.stream || caller === undefined || !audited) return next(request);
+    if (request.stream || caller === undefined) return next(request);
     const startedMs = guard.audit.clock.monotonicMs();
     // Keep API key secrets out of the audit log. A caller may mistakenly send the secret in the `keyHash` field, which
     // can also be part of the URL. The record therefore includes that value only if it is the hash of a key that the
@@ -101,6 +101,9 @@ export const audit =
     }
   };
 
+/** Both interceptors of this file are only for these methods. */
+export const isAudited = (method: DescMethod): boolean => rulesOf(method).audited;
+
 const repeatMark = "repeated request, applied only once";
 
 /**
@@ -111,7 +114,7 @@ export const auditedJobQueue =
   (deps: RpcDeps): Interceptor =>
   (next) =>
   async (request) => {
-    if (request.stream || !rulesOf(request.method).audited) return next(request);
+    if (request.stream) return next(request);
     const subject = subjectOf(request.method, request.message);
     const id = parseJobId(subject);
     if (id === undefined) return next(request);

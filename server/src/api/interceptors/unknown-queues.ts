@@ -28,6 +28,10 @@ export const unknownQueues =
     return response;
   };
 
+/** Reports whether the requests of a method have any of the `QueueFields`. */
+export const mayNameQueues = ({ input }: DescMethod): boolean =>
+  ["name", "queue", "queues", "moveToQueue", "filter", "target"].some((name) => name in input.field);
+
 interface QueueFields {
   name?: string;
   queue?: string;

@@ -1,8 +1,8 @@
-// Prints the TypeScript SDK's job options, its fetched job, and the code that reads a fetched job from a frame.
+// Prints the TypeScript SDK's job options and its fetched job.
 
-import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
+import { type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { apply, typescriptName } from "../codecs.mjs";
-import { camel, pascal } from "../model.mjs";
+import { camel } from "../model.mjs";
 import { decoded, docPrinter, typeOf, wire, withImports } from "../typescript.mjs";
 import { docOf, handlerDocOf } from "./model.ts";
 import type { Code, Computed, Files, JobModel, Member, Option, OptionMessage } from "./types.ts";
@@ -15,9 +15,8 @@ export function typescriptJobFiles(model: { jobs: JobModel; wordTypes: { name: s
   const outputTypes = jobs.members.flatMap(({ value }) => value?.codec.typeName ?? []);
   const namedTypes = [...outputTypes, ...model.wordTypes.map(({ name }) => name)];
   const imports = {
-    '"@bufbuild/protobuf"': ["create", "fromBinary"],
-    '"@bufbuild/protobuf/wkt"': ["timestampDate", "timestampFromDate", "TimestampSchema"],
-    '"@corvo/gen/corvo/v1/worker_fast.js"': [`${jobs.request.name}Reader`, `${jobs.fetched.name}Reader`],
+    '"@bufbuild/protobuf"': ["create"],
+    '"@bufbuild/protobuf/wkt"': ["timestampDate", "timestampFromDate"],
     '"../core/duration.js"': ["parseDurationMs"],
     '"../core/json.js"': ["jsonText", "parseExactly"],
     '"../core/option-names.js"': ["checkOptions", "type OptionNames"],
@@ -37,7 +36,6 @@ export function typescriptJobFiles(model: { jobs: JobModel; wordTypes: { name: s
     "sdks/typescript/src/jobs/job-options.gen.ts": withImports(optionsCode(jobs, doc), imports),
     "sdks/typescript/src/jobs/option-types.gen.ts": `export type { ${publicTypes} } from "./job-options.gen.js";`,
     "sdks/typescript/src/jobs/fetched-job.gen.ts": withImports(fetchedJob(jobs, doc), { ...imports, ...fromOptions }),
-    "sdks/typescript/src/transport/decode-job.gen.ts": withImports(frameDecoder(jobs), imports),
   };
 }
 
@@ -192,48 +190,4 @@ function fetchedJob({ fetched, members, handlerOptions }: JobModel, doc: Doc): C
     "  }",
     "}",
   ];
-}
-
-/** Prints what `fromBinary` would do for a fetched job, which is several times as fast with the generated readers. */
-function frameDecoder({ request, fetched }: JobModel): Code {
-  const readerOf = ({ name }: DescMessage) => `readerOf${name}`;
-  const schemaOf = (message: DescMessage) => `${message.name === "Timestamp" ? message.name : wire(message)}Schema`;
-  const read = (field: DescField): string => {
-    const name = field.localName;
-    const has = `r.has${pascal(name)}`;
-    const range = `bytes, r.${name}Start, r.${name}End`;
-    if (field.fieldKind === "list") {
-      const messages = field.message && `r.${name}Bytes.map((item) => fromBinary(${schemaOf(field.message)}, item))`;
-      const scalars = field.enum ? `Array.from({ length: r.${name}Count }, (_, i) => r.${name}[i])` : `r.${name}`;
-      const items = messages ?? (field.scalar === ScalarType.BYTES ? `r.${name}Bytes` : scalars);
-      return `r.${name}Count > 0 ? ${items} : []`;
-    }
-    if (field.message === request) return `${has} ? decode${request.name}(${range}) : undefined`;
-    if (field.message) return `${has} ? fromBinary(${schemaOf(field.message)}, r.${name}Bytes) : undefined`;
-    const scalar = scalarOf(field, range);
-    return field.proto.proto3Optional ? `${has} ? ${scalar} : undefined` : scalar;
-  };
-  const decoder = (message: DescMessage, modifier = ""): Code => [
-    `const ${readerOf(message)} = new ${message.name}Reader();\n`,
-    `${modifier}function decode${message.name}(bytes: Buffer, start: number, end: number): ${wire(message)} {`,
-    `  const r = ${readerOf(message)}.read(bytes, start, end);`,
-    "  return {",
-    `    $typeName: "${message.typeName}",`,
-    message.fields.map((field) => `    ${field.localName}: ${read(field)},`),
-    "  };",
-    "}\n",
-  ];
-  return [
-    decoder(fetched, "export "),
-    decoder(request),
-    "export const text = (bytes: Buffer, start: number, end: number): string =>",
-    '  end > start ? bytes.toString(undefined, start, end) : "";',
-  ];
-}
-
-function scalarOf({ localName, scalar }: DescField, range: string): string {
-  if (scalar === ScalarType.STRING) return `text(${range})`;
-  if (scalar === ScalarType.BYTES) return `r.${localName}Bytes`;
-  const is64Bits = scalar === ScalarType.INT64 || scalar === ScalarType.UINT64;
-  return is64Bits ? `r.${localName} === 0 ? 0n : BigInt(r.${localName})` : `r.${localName}`;
 }

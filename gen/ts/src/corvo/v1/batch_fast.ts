@@ -7,7 +7,9 @@
 import type { JobOptionsInit } from "./worker_fast.js";
 import { encodeJobOptions } from "./worker_fast.js";
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, endMessage, putBool, putStringOrBytes, putUint32 } from "../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
+import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
+import { encodeTimestamp, TimestampReader } from "../../google/protobuf/timestamp_fast.js";
 
 
 /** Tags of corvo.v1.CreateBatchRequest for the put functions. */
@@ -64,4 +66,604 @@ export function encodeSealBatchRequest(w: Writer, init: SealBatchRequestInit): v
   if (init.batchId !== undefined && init.batchId.length > 0) putStringOrBytes(w, 10, init.batchId);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Tags of corvo.v1.GetBatchRequest for the put functions. */
+export const GetBatchRequestTag = {
+  batchId: 10,
+  minIndex: 1528,
+} as const;
+
+/** What `encodeGetBatchRequest` writes. What is absent or zero is not written. */
+export interface GetBatchRequestInit {
+  batchId?: string | Uint8Array;
+  minIndex?: number | bigint;
+}
+
+/** Writes the fields of corvo.v1.GetBatchRequest, without a length before them. */
+export function encodeGetBatchRequest(w: Writer, init: GetBatchRequestInit): void {
+  if (init.batchId !== undefined && init.batchId.length > 0) putStringOrBytes(w, 10, init.batchId);
+  if (init.minIndex !== undefined && init.minIndex != 0) putInt64OrBigInt(w, 1528, init.minIndex);
+}
+
+/** Reads corvo.v1.GetBatchResponse. */
+export class GetBatchResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  batchStart = 0;
+  batchEnd = 0;
+  hasBatch = false;
+  logIndex = -0;
+  logIndexLo = -0;
+  logIndexHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.batchStart = 0;
+    this.batchEnd = 0;
+    this.hasBatch = false;
+    this.logIndex = 0;
+    this.logIndexLo = 0;
+    this.logIndexHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.batchEnd !== 0) this.hasUnknown = true;
+          this.batchStart = pos;
+          this.batchEnd = pos += n;
+          this.hasBatch = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 192: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
+            this.logIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.logIndex = this.hi * 4294967296 + this.lo;
+            this.logIndexLo = this.lo;
+            this.logIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+  get batchBytes(): Uint8Array { return bytesAt(this.buf, this.batchStart, this.batchEnd); }
+  get batch(): BatchReader { return new BatchReader().read(this.buf, this.batchStart, this.batchEnd); }
+}
+
+/** Tags of corvo.v1.GetBatchResponse for the put functions. */
+export const GetBatchResponseTag = {
+  batch: 10,
+  logIndex: 1536,
+} as const;
+
+/** What `encodeGetBatchResponse` writes. What is absent or zero is not written. */
+export interface GetBatchResponseInit {
+  batch?: BatchInit;
+  logIndex?: number | bigint;
+}
+
+let batchOfGetBatchResponse = 0;
+/** Writes the fields of corvo.v1.GetBatchResponse, without a length before them. */
+export function encodeGetBatchResponse(w: Writer, init: GetBatchResponseInit): void {
+  if (init.batch !== undefined) {
+    const at = beginMessage(w, 10, batchOfGetBatchResponse);
+    encodeBatch(w, init.batch);
+    batchOfGetBatchResponse = endMessage(w, at);
+  }
+  if (init.logIndex !== undefined && init.logIndex != 0) putInt64OrBigInt(w, 1536, init.logIndex);
+}
+
+/** Reads corvo.v1.Batch. */
+export class BatchReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  idStart = 0;
+  idEnd = 0;
+  stateStart = 0;
+  stateEnd = 0;
+  total = -0;
+  totalLo = -0;
+  totalHi = -0;
+  pending = -0;
+  pendingLo = -0;
+  pendingHi = -0;
+  succeeded = -0;
+  succeededLo = -0;
+  succeededHi = -0;
+  failed = -0;
+  failedLo = -0;
+  failedHi = -0;
+  cancelled = -0;
+  cancelledLo = -0;
+  cancelledHi = -0;
+  deleted = -0;
+  deletedLo = -0;
+  deletedHi = -0;
+  callbackQueueStart = 0;
+  callbackQueueEnd = 0;
+  callbackPayloadJsonStart = 0;
+  callbackPayloadJsonEnd = 0;
+  callbackJobIdStart = 0;
+  callbackJobIdEnd = 0;
+  createdAtStart = 0;
+  createdAtEnd = 0;
+  hasCreatedAt = false;
+  completedAtStart = 0;
+  completedAtEnd = 0;
+  hasCompletedAt = false;
+  hiddenFieldsCount = 0;
+  hiddenFieldsStart: Int32Array<ArrayBuffer> = noItems;
+  hiddenFieldsEnd: Int32Array<ArrayBuffer> = noItems;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.idStart = 0;
+    this.idEnd = 0;
+    this.stateStart = 0;
+    this.stateEnd = 0;
+    this.total = 0;
+    this.totalLo = 0;
+    this.totalHi = 0;
+    this.pending = 0;
+    this.pendingLo = 0;
+    this.pendingHi = 0;
+    this.succeeded = 0;
+    this.succeededLo = 0;
+    this.succeededHi = 0;
+    this.failed = 0;
+    this.failedLo = 0;
+    this.failedHi = 0;
+    this.cancelled = 0;
+    this.cancelledLo = 0;
+    this.cancelledHi = 0;
+    this.deleted = 0;
+    this.deletedLo = 0;
+    this.deletedHi = 0;
+    this.callbackQueueStart = 0;
+    this.callbackQueueEnd = 0;
+    this.callbackPayloadJsonStart = 0;
+    this.callbackPayloadJsonEnd = 0;
+    this.callbackJobIdStart = 0;
+    this.callbackJobIdEnd = 0;
+    this.createdAtStart = 0;
+    this.createdAtEnd = 0;
+    this.hasCreatedAt = false;
+    this.completedAtStart = 0;
+    this.completedAtEnd = 0;
+    this.hasCompletedAt = false;
+    this.hiddenFieldsCount = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idEnd !== 0) this.hasUnknown = true;
+          this.idStart = pos;
+          this.idEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stateEnd !== 0) this.hasUnknown = true;
+          this.stateStart = pos;
+          this.stateEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.total = this.totalLo = short >> 2;
+            this.totalHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.total = (this.hi | 0) * 4294967296 + this.lo;
+            this.totalLo = this.lo;
+            this.totalHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.pending = this.pendingLo = short >> 2;
+            this.pendingHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.pending = (this.hi | 0) * 4294967296 + this.lo;
+            this.pendingLo = this.lo;
+            this.pendingHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.succeeded = this.succeededLo = short >> 2;
+            this.succeededHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.succeeded = (this.hi | 0) * 4294967296 + this.lo;
+            this.succeededLo = this.lo;
+            this.succeededHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.failed = this.failedLo = short >> 2;
+            this.failedHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.failed = (this.hi | 0) * 4294967296 + this.lo;
+            this.failedLo = this.lo;
+            this.failedHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.cancelled = this.cancelledLo = short >> 2;
+            this.cancelledHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.cancelled = (this.hi | 0) * 4294967296 + this.lo;
+            this.cancelledLo = this.lo;
+            this.cancelledHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.deleted = this.deletedLo = short >> 2;
+            this.deletedHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.deleted = (this.hi | 0) * 4294967296 + this.lo;
+            this.deletedLo = this.lo;
+            this.deletedHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 9: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackQueueEnd !== 0) this.hasUnknown = true;
+          this.callbackQueueStart = pos;
+          this.callbackQueueEnd = pos += n;
+          break;
+        }
+        case 10: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackPayloadJsonEnd !== 0) this.hasUnknown = true;
+          this.callbackPayloadJsonStart = pos;
+          this.callbackPayloadJsonEnd = pos += n;
+          break;
+        }
+        case 11: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackJobIdEnd !== 0) this.hasUnknown = true;
+          this.callbackJobIdStart = pos;
+          this.callbackJobIdEnd = pos += n;
+          break;
+        }
+        case 12: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.createdAtEnd !== 0) this.hasUnknown = true;
+          this.createdAtStart = pos;
+          this.createdAtEnd = pos += n;
+          this.hasCreatedAt = true;
+          break;
+        }
+        case 13: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.completedAtEnd !== 0) this.hasUnknown = true;
+          this.completedAtStart = pos;
+          this.completedAtEnd = pos += n;
+          this.hasCompletedAt = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 350: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.hiddenFieldsCount++;
+          if (i === this.hiddenFieldsStart.length) {
+            this.hiddenFieldsStart = grown(this.hiddenFieldsStart);
+            this.hiddenFieldsEnd = grown(this.hiddenFieldsEnd);
+          }
+          this.hiddenFieldsStart[i] = pos;
+          this.hiddenFieldsEnd[i] = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+  get idBytes(): Uint8Array { return bytesAt(this.buf, this.idStart, this.idEnd); }
+  get id(): string { return textAt(this.buf, this.idStart, this.idEnd); }
+  get hasId(): boolean { return this.idEnd > this.idStart; }
+  get stateBytes(): Uint8Array { return bytesAt(this.buf, this.stateStart, this.stateEnd); }
+  get state(): string { return textAt(this.buf, this.stateStart, this.stateEnd); }
+  get hasState(): boolean { return this.stateEnd > this.stateStart; }
+  get callbackQueueBytes(): Uint8Array { return bytesAt(this.buf, this.callbackQueueStart, this.callbackQueueEnd); }
+  get callbackQueue(): string { return textAt(this.buf, this.callbackQueueStart, this.callbackQueueEnd); }
+  get hasCallbackQueue(): boolean { return this.callbackQueueEnd > this.callbackQueueStart; }
+  get callbackPayloadJsonBytes(): Uint8Array { return bytesAt(this.buf, this.callbackPayloadJsonStart, this.callbackPayloadJsonEnd); }
+  get callbackPayloadJson(): string { return textAt(this.buf, this.callbackPayloadJsonStart, this.callbackPayloadJsonEnd); }
+  get hasCallbackPayloadJson(): boolean { return this.callbackPayloadJsonEnd > this.callbackPayloadJsonStart; }
+  get callbackJobIdBytes(): Uint8Array { return bytesAt(this.buf, this.callbackJobIdStart, this.callbackJobIdEnd); }
+  get callbackJobId(): string { return textAt(this.buf, this.callbackJobIdStart, this.callbackJobIdEnd); }
+  get hasCallbackJobId(): boolean { return this.callbackJobIdEnd > this.callbackJobIdStart; }
+  get createdAtBytes(): Uint8Array { return bytesAt(this.buf, this.createdAtStart, this.createdAtEnd); }
+  get createdAt(): TimestampReader { return new TimestampReader().read(this.buf, this.createdAtStart, this.createdAtEnd); }
+  get completedAtBytes(): Uint8Array { return bytesAt(this.buf, this.completedAtStart, this.completedAtEnd); }
+  get completedAt(): TimestampReader { return new TimestampReader().read(this.buf, this.completedAtStart, this.completedAtEnd); }
+  get hiddenFieldsBytes(): Uint8Array[] { return mapRanges(this.buf, this.hiddenFieldsStart, this.hiddenFieldsEnd, this.hiddenFieldsCount, bytesAt); }
+  get hiddenFields(): string[] { return mapRanges(this.buf, this.hiddenFieldsStart, this.hiddenFieldsEnd, this.hiddenFieldsCount, textAt); }
+}
+
+/** Tags of corvo.v1.Batch for the put functions. */
+export const BatchTag = {
+  id: 10,
+  state: 18,
+  total: 24,
+  pending: 32,
+  succeeded: 40,
+  failed: 48,
+  cancelled: 56,
+  deleted: 64,
+  callbackQueue: 74,
+  callbackPayloadJson: 82,
+  callbackJobId: 90,
+  createdAt: 98,
+  completedAt: 106,
+  hiddenFields: 2802,
+} as const;
+
+/** What `encodeBatch` writes. What is absent or zero is not written. */
+export interface BatchInit {
+  id?: string | Uint8Array;
+  state?: string | Uint8Array;
+  total?: number | bigint;
+  pending?: number | bigint;
+  succeeded?: number | bigint;
+  failed?: number | bigint;
+  cancelled?: number | bigint;
+  deleted?: number | bigint;
+  callbackQueue?: string | Uint8Array;
+  callbackPayloadJson?: string | Uint8Array;
+  callbackJobId?: string | Uint8Array;
+  createdAt?: TimestampInit;
+  completedAt?: TimestampInit;
+  hiddenFields?: readonly (string | Uint8Array)[];
+}
+
+let createdAtOfBatch = 0;
+let completedAtOfBatch = 0;
+/** Writes the fields of corvo.v1.Batch, without a length before them. */
+export function encodeBatch(w: Writer, init: BatchInit): void {
+  if (init.id !== undefined && init.id.length > 0) putStringOrBytes(w, 10, init.id);
+  if (init.state !== undefined && init.state.length > 0) putStringOrBytes(w, 18, init.state);
+  if (init.total !== undefined && init.total != 0) putInt64OrBigInt(w, 24, init.total);
+  if (init.pending !== undefined && init.pending != 0) putInt64OrBigInt(w, 32, init.pending);
+  if (init.succeeded !== undefined && init.succeeded != 0) putInt64OrBigInt(w, 40, init.succeeded);
+  if (init.failed !== undefined && init.failed != 0) putInt64OrBigInt(w, 48, init.failed);
+  if (init.cancelled !== undefined && init.cancelled != 0) putInt64OrBigInt(w, 56, init.cancelled);
+  if (init.deleted !== undefined && init.deleted != 0) putInt64OrBigInt(w, 64, init.deleted);
+  if (init.callbackQueue !== undefined && init.callbackQueue.length > 0) putStringOrBytes(w, 74, init.callbackQueue);
+  if (init.callbackPayloadJson !== undefined && init.callbackPayloadJson.length > 0) putStringOrBytes(w, 82, init.callbackPayloadJson);
+  if (init.callbackJobId !== undefined && init.callbackJobId.length > 0) putStringOrBytes(w, 90, init.callbackJobId);
+  if (init.createdAt !== undefined) {
+    const at = beginMessage(w, 98, createdAtOfBatch);
+    encodeTimestamp(w, init.createdAt);
+    createdAtOfBatch = endMessage(w, at);
+  }
+  if (init.completedAt !== undefined) {
+    const at = beginMessage(w, 106, completedAtOfBatch);
+    encodeTimestamp(w, init.completedAt);
+    completedAtOfBatch = endMessage(w, at);
+  }
+  if (init.hiddenFields !== undefined) for (const one of init.hiddenFields) putStringOrBytes(w, 2802, one);
 }

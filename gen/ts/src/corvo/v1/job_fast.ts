@@ -5,10 +5,2730 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, doubleAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putDouble, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
 import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
 import { encodeTimestamp, TimestampReader } from "../../google/protobuf/timestamp_fast.js";
+import type { AgentStateInit, EnqueueRequestInit, JobArtifactInit, JobBatchInit, UndoingInit } from "./worker_fast.js";
+import { AgentStateReader, encodeAgentState, encodeEnqueueRequest, encodeJobArtifact, encodeJobBatch, encodeUndoing, EnqueueRequestReader, JobArtifactReader, JobBatchReader, UndoingReader } from "./worker_fast.js";
+import type { FlowInit } from "./flow_fast.js";
+import { encodeFlow, FlowReader } from "./flow_fast.js";
+import type { AwaitedStepInit } from "./queue_fast.js";
+import { AwaitedStepReader, encodeAwaitedStep } from "./queue_fast.js";
+import type { HoldInit } from "./hold_fast.js";
+import { encodeHold, HoldReader } from "./hold_fast.js";
 
+
+/** Reads corvo.v1.JobError. */
+export class JobErrorReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  id = -0;
+  idLo = -0;
+  idHi = -0;
+  jobIdStart = 0;
+  jobIdEnd = 0;
+  attempt = 0;
+  errorStart = 0;
+  errorEnd = 0;
+  backtraceStart = 0;
+  backtraceEnd = 0;
+  createdAtStart = 0;
+  createdAtEnd = 0;
+  hasCreatedAt = false;
+  workerIdStart = 0;
+  workerIdEnd = 0;
+  startedAtStart = 0;
+  startedAtEnd = 0;
+  hasStartedAt = false;
+  workerVersionStart = 0;
+  workerVersionEnd = 0;
+  kind = 0;
+  errorTypeStart = 0;
+  errorTypeEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.id = 0;
+    this.idLo = 0;
+    this.idHi = 0;
+    this.jobIdStart = 0;
+    this.jobIdEnd = 0;
+    this.attempt = 0;
+    this.errorStart = 0;
+    this.errorEnd = 0;
+    this.backtraceStart = 0;
+    this.backtraceEnd = 0;
+    this.createdAtStart = 0;
+    this.createdAtEnd = 0;
+    this.hasCreatedAt = false;
+    this.workerIdStart = 0;
+    this.workerIdEnd = 0;
+    this.startedAtStart = 0;
+    this.startedAtEnd = 0;
+    this.hasStartedAt = false;
+    this.workerVersionStart = 0;
+    this.workerVersionEnd = 0;
+    this.kind = 0;
+    this.errorTypeStart = 0;
+    this.errorTypeEnd = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.id = this.idLo = short >> 2;
+            this.idHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.id = (this.hi | 0) * 4294967296 + this.lo;
+            this.idLo = this.lo;
+            this.idHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobIdEnd !== 0) this.hasUnknown = true;
+          this.jobIdStart = pos;
+          this.jobIdEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.attempt = b;
+          } else {
+            this.pos = pos;
+            this.attempt = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.errorEnd !== 0) this.hasUnknown = true;
+          this.errorStart = pos;
+          this.errorEnd = pos += n;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.backtraceEnd !== 0) this.hasUnknown = true;
+          this.backtraceStart = pos;
+          this.backtraceEnd = pos += n;
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.createdAtEnd !== 0) this.hasUnknown = true;
+          this.createdAtStart = pos;
+          this.createdAtEnd = pos += n;
+          this.hasCreatedAt = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 100: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.workerIdEnd !== 0) this.hasUnknown = true;
+          this.workerIdStart = pos;
+          this.workerIdEnd = pos += n;
+          break;
+        }
+        case 101: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.startedAtEnd !== 0) this.hasUnknown = true;
+          this.startedAtStart = pos;
+          this.startedAtEnd = pos += n;
+          this.hasStartedAt = true;
+          break;
+        }
+        case 102: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.workerVersionEnd !== 0) this.hasUnknown = true;
+          this.workerVersionStart = pos;
+          this.workerVersionEnd = pos += n;
+          break;
+        }
+        case 103: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.kind = b;
+          } else {
+            this.pos = pos;
+            this.kind = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 104: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.errorTypeEnd !== 0) this.hasUnknown = true;
+          this.errorTypeStart = pos;
+          this.errorTypeEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get errorBytes(): Uint8Array { return bytesAt(this.buf, this.errorStart, this.errorEnd); }
+  get error(): string { return textAt(this.buf, this.errorStart, this.errorEnd); }
+  get hasError(): boolean { return this.errorEnd > this.errorStart; }
+  get backtraceBytes(): Uint8Array { return bytesAt(this.buf, this.backtraceStart, this.backtraceEnd); }
+  get backtrace(): string { return textAt(this.buf, this.backtraceStart, this.backtraceEnd); }
+  get hasBacktrace(): boolean { return this.backtraceEnd > this.backtraceStart; }
+  get createdAtBytes(): Uint8Array { return bytesAt(this.buf, this.createdAtStart, this.createdAtEnd); }
+  get createdAt(): TimestampReader { return new TimestampReader().read(this.buf, this.createdAtStart, this.createdAtEnd); }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get startedAtBytes(): Uint8Array { return bytesAt(this.buf, this.startedAtStart, this.startedAtEnd); }
+  get startedAt(): TimestampReader { return new TimestampReader().read(this.buf, this.startedAtStart, this.startedAtEnd); }
+  get workerVersionBytes(): Uint8Array { return bytesAt(this.buf, this.workerVersionStart, this.workerVersionEnd); }
+  get workerVersion(): string { return textAt(this.buf, this.workerVersionStart, this.workerVersionEnd); }
+  get hasWorkerVersion(): boolean { return this.workerVersionEnd > this.workerVersionStart; }
+  get errorTypeBytes(): Uint8Array { return bytesAt(this.buf, this.errorTypeStart, this.errorTypeEnd); }
+  get errorType(): string { return textAt(this.buf, this.errorTypeStart, this.errorTypeEnd); }
+  get hasErrorType(): boolean { return this.errorTypeEnd > this.errorTypeStart; }
+}
+
+/** Tags of corvo.v1.JobError for the put functions. */
+export const JobErrorTag = {
+  id: 8,
+  jobId: 18,
+  attempt: 24,
+  error: 34,
+  backtrace: 42,
+  createdAt: 50,
+  workerId: 802,
+  startedAt: 810,
+  workerVersion: 818,
+  kind: 824,
+  errorType: 834,
+} as const;
+
+/** What `encodeJobError` writes. What is absent or zero is not written. */
+export interface JobErrorInit {
+  id?: number | bigint;
+  jobId?: string | Uint8Array;
+  attempt?: number;
+  error?: string | Uint8Array;
+  backtrace?: string | Uint8Array;
+  createdAt?: TimestampInit;
+  workerId?: string | Uint8Array;
+  startedAt?: TimestampInit;
+  workerVersion?: string | Uint8Array;
+  kind?: number;
+  errorType?: string | Uint8Array;
+}
+
+let createdAtOfJobError = 0;
+let startedAtOfJobError = 0;
+/** Writes the fields of corvo.v1.JobError, without a length before them. */
+export function encodeJobError(w: Writer, init: JobErrorInit): void {
+  if (init.id !== undefined && init.id != 0) putInt64OrBigInt(w, 8, init.id);
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 18, init.jobId);
+  if (init.attempt !== undefined && init.attempt !== 0) putInt32(w, 24, init.attempt);
+  if (init.error !== undefined && init.error.length > 0) putStringOrBytes(w, 34, init.error);
+  if (init.backtrace !== undefined && init.backtrace.length > 0) putStringOrBytes(w, 42, init.backtrace);
+  if (init.createdAt !== undefined) {
+    const at = beginMessage(w, 50, createdAtOfJobError);
+    encodeTimestamp(w, init.createdAt);
+    createdAtOfJobError = endMessage(w, at);
+  }
+  if (init.workerId !== undefined && init.workerId.length > 0) putStringOrBytes(w, 802, init.workerId);
+  if (init.startedAt !== undefined) {
+    const at = beginMessage(w, 810, startedAtOfJobError);
+    encodeTimestamp(w, init.startedAt);
+    startedAtOfJobError = endMessage(w, at);
+  }
+  if (init.workerVersion !== undefined && init.workerVersion.length > 0) putStringOrBytes(w, 818, init.workerVersion);
+  if (init.kind !== undefined && init.kind !== 0) putInt32(w, 824, init.kind);
+  if (init.errorType !== undefined && init.errorType.length > 0) putStringOrBytes(w, 834, init.errorType);
+}
+
+/** Reads corvo.v1.Job. */
+export class JobReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  idStart = 0;
+  idEnd = 0;
+  queueStart = 0;
+  queueEnd = 0;
+  state = 0;
+  payloadJsonStart = 0;
+  payloadJsonEnd = 0;
+  priority = 0;
+  attempt = 0;
+  maxRetries = 0;
+  retryBackoffStart = 0;
+  retryBackoffEnd = 0;
+  retryBaseDelayMs = -0;
+  retryBaseDelayMsLo = -0;
+  retryBaseDelayMsHi = -0;
+  retryMaxDelayMs = -0;
+  retryMaxDelayMsLo = -0;
+  retryMaxDelayMsHi = -0;
+  uniqueKeyStart = 0;
+  uniqueKeyEnd = 0;
+  workerIdStart = 0;
+  workerIdEnd = 0;
+  hostnameStart = 0;
+  hostnameEnd = 0;
+  tagsJsonStart = 0;
+  tagsJsonEnd = 0;
+  progressJsonStart = 0;
+  progressJsonEnd = 0;
+  checkpointJsonStart = 0;
+  checkpointJsonEnd = 0;
+  resultJsonStart = 0;
+  resultJsonEnd = 0;
+  leaseExpiresAtStart = 0;
+  leaseExpiresAtEnd = 0;
+  hasLeaseExpiresAt = false;
+  scheduledAtStart = 0;
+  scheduledAtEnd = 0;
+  hasScheduledAt = false;
+  expireAtStart = 0;
+  expireAtEnd = 0;
+  hasExpireAt = false;
+  parentIdStart = 0;
+  parentIdEnd = 0;
+  createdAtStart = 0;
+  createdAtEnd = 0;
+  hasCreatedAt = false;
+  startedAtStart = 0;
+  startedAtEnd = 0;
+  hasStartedAt = false;
+  completedAtStart = 0;
+  completedAtEnd = 0;
+  hasCompletedAt = false;
+  failedAtStart = 0;
+  failedAtEnd = 0;
+  hasFailedAt = false;
+  errorsCount = 0;
+  errorsStart: Int32Array<ArrayBuffer> = noItems;
+  errorsEnd: Int32Array<ArrayBuffer> = noItems;
+  agentStart = 0;
+  agentEnd = 0;
+  hasAgent = false;
+  holdReasonStart = 0;
+  holdReasonEnd = 0;
+  fence = -0;
+  fenceLo = -0;
+  fenceHi = -0;
+  cancelledAtStart = 0;
+  cancelledAtEnd = 0;
+  hasCancelledAt = false;
+  revisionNoteStart = 0;
+  revisionNoteEnd = 0;
+  revisions = 0;
+  costUsd = -0;
+  releases = -0;
+  releaseReasonStart = 0;
+  releaseReasonEnd = 0;
+  chainIdStart = 0;
+  chainIdEnd = 0;
+  chainStep = 0;
+  hasChainStep = false;
+  chainConfigJsonStart = 0;
+  chainConfigJsonEnd = 0;
+  waitingForCount = 0;
+  waitingForStart: Int32Array<ArrayBuffer> = noItems;
+  waitingForEnd: Int32Array<ArrayBuffer> = noItems;
+  batchIdStart = 0;
+  batchIdEnd = 0;
+  scheduleIdStart = 0;
+  scheduleIdEnd = 0;
+  scheduleSlotAtStart = 0;
+  scheduleSlotAtEnd = 0;
+  hasScheduleSlotAt = false;
+  callbackUrlStart = 0;
+  callbackUrlEnd = 0;
+  creatorStart = 0;
+  creatorEnd = 0;
+  artifactsCount = 0;
+  artifactsStart: Int32Array<ArrayBuffer> = noItems;
+  artifactsEnd: Int32Array<ArrayBuffer> = noItems;
+  flowStart = 0;
+  flowEnd = 0;
+  hasFlow = false;
+  timeLimitMs = -0;
+  timeLimitMsLo = -0;
+  timeLimitMsHi = -0;
+  stepCount = -0;
+  parentStepStart = 0;
+  parentStepEnd = 0;
+  awaitedStart = 0;
+  awaitedEnd = 0;
+  hasAwaited = false;
+  holdsCount = 0;
+  holdsStart: Int32Array<ArrayBuffer> = noItems;
+  holdsEnd: Int32Array<ArrayBuffer> = noItems;
+  idempotencyKeyStart = 0;
+  idempotencyKeyEnd = 0;
+  callbackOfStart = 0;
+  callbackOfEnd = 0;
+  hasCallbackOf = false;
+  resultErrorStart = 0;
+  resultErrorEnd = 0;
+  cancelCause = 0;
+  ending = 0;
+  undoCount = -0;
+  undoneCount = -0;
+  pointOfNoReturnStart = 0;
+  pointOfNoReturnEnd = 0;
+  undoingStart = 0;
+  undoingEnd = 0;
+  hasUndoing = false;
+  retriedAsStart = 0;
+  retriedAsEnd = 0;
+  stableKeyStart = 0;
+  stableKeyEnd = 0;
+  optionsStart = 0;
+  optionsEnd = 0;
+  hasOptions = false;
+  changedIndex = -0;
+  changedIndexLo = -0;
+  changedIndexHi = -0;
+  hiddenFieldsCount = 0;
+  hiddenFieldsStart: Int32Array<ArrayBuffer> = noItems;
+  hiddenFieldsEnd: Int32Array<ArrayBuffer> = noItems;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.idStart = 0;
+    this.idEnd = 0;
+    this.queueStart = 0;
+    this.queueEnd = 0;
+    this.state = 0;
+    this.payloadJsonStart = 0;
+    this.payloadJsonEnd = 0;
+    this.priority = 0;
+    this.attempt = 0;
+    this.maxRetries = 0;
+    this.retryBackoffStart = 0;
+    this.retryBackoffEnd = 0;
+    this.retryBaseDelayMs = 0;
+    this.retryBaseDelayMsLo = 0;
+    this.retryBaseDelayMsHi = 0;
+    this.retryMaxDelayMs = 0;
+    this.retryMaxDelayMsLo = 0;
+    this.retryMaxDelayMsHi = 0;
+    this.uniqueKeyStart = 0;
+    this.uniqueKeyEnd = 0;
+    this.workerIdStart = 0;
+    this.workerIdEnd = 0;
+    this.hostnameStart = 0;
+    this.hostnameEnd = 0;
+    this.tagsJsonStart = 0;
+    this.tagsJsonEnd = 0;
+    this.progressJsonStart = 0;
+    this.progressJsonEnd = 0;
+    this.checkpointJsonStart = 0;
+    this.checkpointJsonEnd = 0;
+    this.resultJsonStart = 0;
+    this.resultJsonEnd = 0;
+    this.leaseExpiresAtStart = 0;
+    this.leaseExpiresAtEnd = 0;
+    this.hasLeaseExpiresAt = false;
+    this.scheduledAtStart = 0;
+    this.scheduledAtEnd = 0;
+    this.hasScheduledAt = false;
+    this.expireAtStart = 0;
+    this.expireAtEnd = 0;
+    this.hasExpireAt = false;
+    this.parentIdStart = 0;
+    this.parentIdEnd = 0;
+    this.createdAtStart = 0;
+    this.createdAtEnd = 0;
+    this.hasCreatedAt = false;
+    this.startedAtStart = 0;
+    this.startedAtEnd = 0;
+    this.hasStartedAt = false;
+    this.completedAtStart = 0;
+    this.completedAtEnd = 0;
+    this.hasCompletedAt = false;
+    this.failedAtStart = 0;
+    this.failedAtEnd = 0;
+    this.hasFailedAt = false;
+    this.errorsCount = 0;
+    this.agentStart = 0;
+    this.agentEnd = 0;
+    this.hasAgent = false;
+    this.holdReasonStart = 0;
+    this.holdReasonEnd = 0;
+    this.fence = 0;
+    this.fenceLo = 0;
+    this.fenceHi = 0;
+    this.cancelledAtStart = 0;
+    this.cancelledAtEnd = 0;
+    this.hasCancelledAt = false;
+    this.revisionNoteStart = 0;
+    this.revisionNoteEnd = 0;
+    this.revisions = 0;
+    this.costUsd = 0;
+    this.releases = 0;
+    this.releaseReasonStart = 0;
+    this.releaseReasonEnd = 0;
+    this.chainIdStart = 0;
+    this.chainIdEnd = 0;
+    this.chainStep = 0;
+    this.hasChainStep = false;
+    this.chainConfigJsonStart = 0;
+    this.chainConfigJsonEnd = 0;
+    this.waitingForCount = 0;
+    this.batchIdStart = 0;
+    this.batchIdEnd = 0;
+    this.scheduleIdStart = 0;
+    this.scheduleIdEnd = 0;
+    this.scheduleSlotAtStart = 0;
+    this.scheduleSlotAtEnd = 0;
+    this.hasScheduleSlotAt = false;
+    this.callbackUrlStart = 0;
+    this.callbackUrlEnd = 0;
+    this.creatorStart = 0;
+    this.creatorEnd = 0;
+    this.artifactsCount = 0;
+    this.flowStart = 0;
+    this.flowEnd = 0;
+    this.hasFlow = false;
+    this.timeLimitMs = 0;
+    this.timeLimitMsLo = 0;
+    this.timeLimitMsHi = 0;
+    this.stepCount = 0;
+    this.parentStepStart = 0;
+    this.parentStepEnd = 0;
+    this.awaitedStart = 0;
+    this.awaitedEnd = 0;
+    this.hasAwaited = false;
+    this.holdsCount = 0;
+    this.idempotencyKeyStart = 0;
+    this.idempotencyKeyEnd = 0;
+    this.callbackOfStart = 0;
+    this.callbackOfEnd = 0;
+    this.hasCallbackOf = false;
+    this.resultErrorStart = 0;
+    this.resultErrorEnd = 0;
+    this.cancelCause = 0;
+    this.ending = 0;
+    this.undoCount = 0;
+    this.undoneCount = 0;
+    this.pointOfNoReturnStart = 0;
+    this.pointOfNoReturnEnd = 0;
+    this.undoingStart = 0;
+    this.undoingEnd = 0;
+    this.hasUndoing = false;
+    this.retriedAsStart = 0;
+    this.retriedAsEnd = 0;
+    this.stableKeyStart = 0;
+    this.stableKeyEnd = 0;
+    this.optionsStart = 0;
+    this.optionsEnd = 0;
+    this.hasOptions = false;
+    this.changedIndex = 0;
+    this.changedIndexLo = 0;
+    this.changedIndexHi = 0;
+    this.hiddenFieldsCount = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idEnd !== 0) this.hasUnknown = true;
+          this.idStart = pos;
+          this.idEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.queueEnd !== 0) this.hasUnknown = true;
+          this.queueStart = pos;
+          this.queueEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.state = b;
+          } else {
+            this.pos = pos;
+            this.state = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.payloadJsonEnd !== 0) this.hasUnknown = true;
+          this.payloadJsonStart = pos;
+          this.payloadJsonEnd = pos += n;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.priority = b;
+          } else {
+            this.pos = pos;
+            this.priority = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.attempt = b;
+          } else {
+            this.pos = pos;
+            this.attempt = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.maxRetries = b;
+          } else {
+            this.pos = pos;
+            this.maxRetries = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.retryBackoffEnd !== 0) this.hasUnknown = true;
+          this.retryBackoffStart = pos;
+          this.retryBackoffEnd = pos += n;
+          break;
+        }
+        case 9: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.retryBaseDelayMs = this.retryBaseDelayMsLo = short >> 2;
+            this.retryBaseDelayMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.retryBaseDelayMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.retryBaseDelayMsLo = this.lo;
+            this.retryBaseDelayMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 10: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.retryMaxDelayMs = this.retryMaxDelayMsLo = short >> 2;
+            this.retryMaxDelayMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.retryMaxDelayMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.retryMaxDelayMsLo = this.lo;
+            this.retryMaxDelayMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 11: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.uniqueKeyEnd !== 0) this.hasUnknown = true;
+          this.uniqueKeyStart = pos;
+          this.uniqueKeyEnd = pos += n;
+          break;
+        }
+        case 12: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.workerIdEnd !== 0) this.hasUnknown = true;
+          this.workerIdStart = pos;
+          this.workerIdEnd = pos += n;
+          break;
+        }
+        case 13: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.hostnameEnd !== 0) this.hasUnknown = true;
+          this.hostnameStart = pos;
+          this.hostnameEnd = pos += n;
+          break;
+        }
+        case 14: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.tagsJsonEnd !== 0) this.hasUnknown = true;
+          this.tagsJsonStart = pos;
+          this.tagsJsonEnd = pos += n;
+          break;
+        }
+        case 15: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.progressJsonEnd !== 0) this.hasUnknown = true;
+          this.progressJsonStart = pos;
+          this.progressJsonEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 16: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.checkpointJsonEnd !== 0) this.hasUnknown = true;
+          this.checkpointJsonStart = pos;
+          this.checkpointJsonEnd = pos += n;
+          break;
+        }
+        case 17: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultJsonEnd !== 0) this.hasUnknown = true;
+          this.resultJsonStart = pos;
+          this.resultJsonEnd = pos += n;
+          break;
+        }
+        case 18: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.leaseExpiresAtEnd !== 0) this.hasUnknown = true;
+          this.leaseExpiresAtStart = pos;
+          this.leaseExpiresAtEnd = pos += n;
+          this.hasLeaseExpiresAt = true;
+          break;
+        }
+        case 19: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.scheduledAtEnd !== 0) this.hasUnknown = true;
+          this.scheduledAtStart = pos;
+          this.scheduledAtEnd = pos += n;
+          this.hasScheduledAt = true;
+          break;
+        }
+        case 20: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.expireAtEnd !== 0) this.hasUnknown = true;
+          this.expireAtStart = pos;
+          this.expireAtEnd = pos += n;
+          this.hasExpireAt = true;
+          break;
+        }
+        case 21: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.parentIdEnd !== 0) this.hasUnknown = true;
+          this.parentIdStart = pos;
+          this.parentIdEnd = pos += n;
+          break;
+        }
+        case 22: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.createdAtEnd !== 0) this.hasUnknown = true;
+          this.createdAtStart = pos;
+          this.createdAtEnd = pos += n;
+          this.hasCreatedAt = true;
+          break;
+        }
+        case 23: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.startedAtEnd !== 0) this.hasUnknown = true;
+          this.startedAtStart = pos;
+          this.startedAtEnd = pos += n;
+          this.hasStartedAt = true;
+          break;
+        }
+        case 24: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.completedAtEnd !== 0) this.hasUnknown = true;
+          this.completedAtStart = pos;
+          this.completedAtEnd = pos += n;
+          this.hasCompletedAt = true;
+          break;
+        }
+        case 25: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.failedAtEnd !== 0) this.hasUnknown = true;
+          this.failedAtStart = pos;
+          this.failedAtEnd = pos += n;
+          this.hasFailedAt = true;
+          break;
+        }
+        case 26: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.errorsCount++;
+          if (i === this.errorsStart.length) {
+            this.errorsStart = grown(this.errorsStart);
+            this.errorsEnd = grown(this.errorsEnd);
+          }
+          this.errorsStart[i] = pos;
+          this.errorsEnd[i] = pos += n;
+          break;
+        }
+        case 27: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.agentEnd !== 0) this.hasUnknown = true;
+          this.agentStart = pos;
+          this.agentEnd = pos += n;
+          this.hasAgent = true;
+          break;
+        }
+        case 28: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.holdReasonEnd !== 0) this.hasUnknown = true;
+          this.holdReasonStart = pos;
+          this.holdReasonEnd = pos += n;
+          break;
+        }
+        case 29: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.fence = this.fenceLo = short >> 2;
+            this.fenceHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.fence = this.hi * 4294967296 + this.lo;
+            this.fenceLo = this.lo;
+            this.fenceHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 30: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.cancelledAtEnd !== 0) this.hasUnknown = true;
+          this.cancelledAtStart = pos;
+          this.cancelledAtEnd = pos += n;
+          this.hasCancelledAt = true;
+          break;
+        }
+        case 115: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.waitingForCount++;
+          if (i === this.waitingForStart.length) {
+            this.waitingForStart = grown(this.waitingForStart);
+            this.waitingForEnd = grown(this.waitingForEnd);
+          }
+          this.waitingForStart[i] = pos;
+          this.waitingForEnd[i] = pos += n;
+          break;
+        }
+        case 116: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.batchIdEnd !== 0) this.hasUnknown = true;
+          this.batchIdStart = pos;
+          this.batchIdEnd = pos += n;
+          break;
+        }
+        case 117: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.chainIdEnd !== 0) this.hasUnknown = true;
+          this.chainIdStart = pos;
+          this.chainIdEnd = pos += n;
+          break;
+        }
+        case 118: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1024) !== 0) this.hasUnknown = true;
+          seen |= 1024;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.chainStep = b;
+          } else {
+            this.pos = pos;
+            this.chainStep = this.varint32() | 0;
+            pos = this.pos;
+          }
+          this.hasChainStep = true;
+          break;
+        }
+        case 119: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.chainConfigJsonEnd !== 0) this.hasUnknown = true;
+          this.chainConfigJsonStart = pos;
+          this.chainConfigJsonEnd = pos += n;
+          break;
+        }
+        case 120: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.revisionNoteEnd !== 0) this.hasUnknown = true;
+          this.revisionNoteStart = pos;
+          this.revisionNoteEnd = pos += n;
+          break;
+        }
+        case 121: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.revisions = b;
+          } else {
+            this.pos = pos;
+            this.revisions = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 122: {
+          if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
+          if (end - pos < 8) truncated(pos);
+          this.costUsd = doubleAt(buf, pos);
+          pos += 8;
+          break;
+        }
+        case 123: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.releases = b;
+          } else {
+            this.pos = pos;
+            this.releases = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 124: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.releaseReasonEnd !== 0) this.hasUnknown = true;
+          this.releaseReasonStart = pos;
+          this.releaseReasonEnd = pos += n;
+          break;
+        }
+        case 134: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.flowEnd !== 0) this.hasUnknown = true;
+          this.flowStart = pos;
+          this.flowEnd = pos += n;
+          this.hasFlow = true;
+          break;
+        }
+        case 135: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.timeLimitMs = this.timeLimitMsLo = short >> 2;
+            this.timeLimitMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.timeLimitMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.timeLimitMsLo = this.lo;
+            this.timeLimitMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 145: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.creatorEnd !== 0) this.hasUnknown = true;
+          this.creatorStart = pos;
+          this.creatorEnd = pos += n;
+          break;
+        }
+        case 150: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.scheduleIdEnd !== 0) this.hasUnknown = true;
+          this.scheduleIdStart = pos;
+          this.scheduleIdEnd = pos += n;
+          break;
+        }
+        case 151: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.scheduleSlotAtEnd !== 0) this.hasUnknown = true;
+          this.scheduleSlotAtStart = pos;
+          this.scheduleSlotAtEnd = pos += n;
+          this.hasScheduleSlotAt = true;
+          break;
+        }
+        case 152: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackUrlEnd !== 0) this.hasUnknown = true;
+          this.callbackUrlStart = pos;
+          this.callbackUrlEnd = pos += n;
+          break;
+        }
+        case 153: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.artifactsCount++;
+          if (i === this.artifactsStart.length) {
+            this.artifactsStart = grown(this.artifactsStart);
+            this.artifactsEnd = grown(this.artifactsEnd);
+          }
+          this.artifactsStart[i] = pos;
+          this.artifactsEnd[i] = pos += n;
+          break;
+        }
+        case 160: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4096) !== 0) this.hasUnknown = true;
+          seen |= 4096;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.stepCount = b;
+          } else {
+            this.pos = pos;
+            this.stepCount = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 161: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.parentStepEnd !== 0) this.hasUnknown = true;
+          this.parentStepStart = pos;
+          this.parentStepEnd = pos += n;
+          break;
+        }
+        case 162: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.awaitedEnd !== 0) this.hasUnknown = true;
+          this.awaitedStart = pos;
+          this.awaitedEnd = pos += n;
+          this.hasAwaited = true;
+          break;
+        }
+        case 163: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.holdsCount++;
+          if (i === this.holdsStart.length) {
+            this.holdsStart = grown(this.holdsStart);
+            this.holdsEnd = grown(this.holdsEnd);
+          }
+          this.holdsStart[i] = pos;
+          this.holdsEnd[i] = pos += n;
+          break;
+        }
+        case 164: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16384) !== 0) this.hasUnknown = true;
+          seen |= 16384;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.ending = b;
+          } else {
+            this.pos = pos;
+            this.ending = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 165: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32768) !== 0) this.hasUnknown = true;
+          seen |= 32768;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.undoCount = b;
+          } else {
+            this.pos = pos;
+            this.undoCount = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 166: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 65536) !== 0) this.hasUnknown = true;
+          seen |= 65536;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.undoneCount = b;
+          } else {
+            this.pos = pos;
+            this.undoneCount = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 167: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.pointOfNoReturnEnd !== 0) this.hasUnknown = true;
+          this.pointOfNoReturnStart = pos;
+          this.pointOfNoReturnEnd = pos += n;
+          break;
+        }
+        case 168: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.undoingEnd !== 0) this.hasUnknown = true;
+          this.undoingStart = pos;
+          this.undoingEnd = pos += n;
+          this.hasUndoing = true;
+          break;
+        }
+        case 169: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.retriedAsEnd !== 0) this.hasUnknown = true;
+          this.retriedAsStart = pos;
+          this.retriedAsEnd = pos += n;
+          break;
+        }
+        case 170: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idempotencyKeyEnd !== 0) this.hasUnknown = true;
+          this.idempotencyKeyStart = pos;
+          this.idempotencyKeyEnd = pos += n;
+          break;
+        }
+        case 171: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackOfEnd !== 0) this.hasUnknown = true;
+          this.callbackOfStart = pos;
+          this.callbackOfEnd = pos += n;
+          this.hasCallbackOf = true;
+          break;
+        }
+        case 172: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultErrorEnd !== 0) this.hasUnknown = true;
+          this.resultErrorStart = pos;
+          this.resultErrorEnd = pos += n;
+          break;
+        }
+        case 173: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8192) !== 0) this.hasUnknown = true;
+          seen |= 8192;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.cancelCause = b;
+          } else {
+            this.pos = pos;
+            this.cancelCause = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 178: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stableKeyEnd !== 0) this.hasUnknown = true;
+          this.stableKeyStart = pos;
+          this.stableKeyEnd = pos += n;
+          break;
+        }
+        case 315: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.optionsEnd !== 0) this.hasUnknown = true;
+          this.optionsStart = pos;
+          this.optionsEnd = pos += n;
+          this.hasOptions = true;
+          break;
+        }
+        case 350: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.hiddenFieldsCount++;
+          if (i === this.hiddenFieldsStart.length) {
+            this.hiddenFieldsStart = grown(this.hiddenFieldsStart);
+            this.hiddenFieldsEnd = grown(this.hiddenFieldsEnd);
+          }
+          this.hiddenFieldsStart[i] = pos;
+          this.hiddenFieldsEnd[i] = pos += n;
+          break;
+        }
+        case 360: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 131072) !== 0) this.hasUnknown = true;
+          seen |= 131072;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.changedIndex = this.changedIndexLo = short >> 2;
+            this.changedIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.changedIndex = this.hi * 4294967296 + this.lo;
+            this.changedIndexLo = this.lo;
+            this.changedIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+  get idBytes(): Uint8Array { return bytesAt(this.buf, this.idStart, this.idEnd); }
+  get id(): string { return textAt(this.buf, this.idStart, this.idEnd); }
+  get hasId(): boolean { return this.idEnd > this.idStart; }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get payloadJsonBytes(): Uint8Array { return bytesAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get payloadJson(): string { return textAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get hasPayloadJson(): boolean { return this.payloadJsonEnd > this.payloadJsonStart; }
+  get retryBackoffBytes(): Uint8Array { return bytesAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
+  get retryBackoff(): string { return textAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
+  get hasRetryBackoff(): boolean { return this.retryBackoffEnd > this.retryBackoffStart; }
+  get uniqueKeyBytes(): Uint8Array { return bytesAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get uniqueKey(): string { return textAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get hasUniqueKey(): boolean { return this.uniqueKeyEnd > this.uniqueKeyStart; }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get hostnameBytes(): Uint8Array { return bytesAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hostname(): string { return textAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hasHostname(): boolean { return this.hostnameEnd > this.hostnameStart; }
+  get tagsJsonBytes(): Uint8Array { return bytesAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get tagsJson(): string { return textAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get hasTagsJson(): boolean { return this.tagsJsonEnd > this.tagsJsonStart; }
+  get progressJsonBytes(): Uint8Array { return bytesAt(this.buf, this.progressJsonStart, this.progressJsonEnd); }
+  get progressJson(): string { return textAt(this.buf, this.progressJsonStart, this.progressJsonEnd); }
+  get hasProgressJson(): boolean { return this.progressJsonEnd > this.progressJsonStart; }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get resultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get resultJson(): string { return textAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get hasResultJson(): boolean { return this.resultJsonEnd > this.resultJsonStart; }
+  get leaseExpiresAtBytes(): Uint8Array { return bytesAt(this.buf, this.leaseExpiresAtStart, this.leaseExpiresAtEnd); }
+  get leaseExpiresAt(): TimestampReader { return new TimestampReader().read(this.buf, this.leaseExpiresAtStart, this.leaseExpiresAtEnd); }
+  get scheduledAtBytes(): Uint8Array { return bytesAt(this.buf, this.scheduledAtStart, this.scheduledAtEnd); }
+  get scheduledAt(): TimestampReader { return new TimestampReader().read(this.buf, this.scheduledAtStart, this.scheduledAtEnd); }
+  get expireAtBytes(): Uint8Array { return bytesAt(this.buf, this.expireAtStart, this.expireAtEnd); }
+  get expireAt(): TimestampReader { return new TimestampReader().read(this.buf, this.expireAtStart, this.expireAtEnd); }
+  get parentIdBytes(): Uint8Array { return bytesAt(this.buf, this.parentIdStart, this.parentIdEnd); }
+  get parentId(): string { return textAt(this.buf, this.parentIdStart, this.parentIdEnd); }
+  get hasParentId(): boolean { return this.parentIdEnd > this.parentIdStart; }
+  get createdAtBytes(): Uint8Array { return bytesAt(this.buf, this.createdAtStart, this.createdAtEnd); }
+  get createdAt(): TimestampReader { return new TimestampReader().read(this.buf, this.createdAtStart, this.createdAtEnd); }
+  get startedAtBytes(): Uint8Array { return bytesAt(this.buf, this.startedAtStart, this.startedAtEnd); }
+  get startedAt(): TimestampReader { return new TimestampReader().read(this.buf, this.startedAtStart, this.startedAtEnd); }
+  get completedAtBytes(): Uint8Array { return bytesAt(this.buf, this.completedAtStart, this.completedAtEnd); }
+  get completedAt(): TimestampReader { return new TimestampReader().read(this.buf, this.completedAtStart, this.completedAtEnd); }
+  get failedAtBytes(): Uint8Array { return bytesAt(this.buf, this.failedAtStart, this.failedAtEnd); }
+  get failedAt(): TimestampReader { return new TimestampReader().read(this.buf, this.failedAtStart, this.failedAtEnd); }
+  get errorsBytes(): Uint8Array[] { return mapRanges(this.buf, this.errorsStart, this.errorsEnd, this.errorsCount, bytesAt); }
+  get errors(): JobErrorReader[] { return mapRanges(this.buf, this.errorsStart, this.errorsEnd, this.errorsCount, (buf, start, end) => new JobErrorReader().read(buf, start, end)); }
+  errorsAt(index: number): JobErrorReader { return new JobErrorReader().read(this.buf, this.errorsStart[index], this.errorsEnd[index]); }
+  get agentBytes(): Uint8Array { return bytesAt(this.buf, this.agentStart, this.agentEnd); }
+  get agent(): AgentStateReader { return new AgentStateReader().read(this.buf, this.agentStart, this.agentEnd); }
+  get holdReasonBytes(): Uint8Array { return bytesAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get holdReason(): string { return textAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get hasHoldReason(): boolean { return this.holdReasonEnd > this.holdReasonStart; }
+  get cancelledAtBytes(): Uint8Array { return bytesAt(this.buf, this.cancelledAtStart, this.cancelledAtEnd); }
+  get cancelledAt(): TimestampReader { return new TimestampReader().read(this.buf, this.cancelledAtStart, this.cancelledAtEnd); }
+  get revisionNoteBytes(): Uint8Array { return bytesAt(this.buf, this.revisionNoteStart, this.revisionNoteEnd); }
+  get revisionNote(): string { return textAt(this.buf, this.revisionNoteStart, this.revisionNoteEnd); }
+  get hasRevisionNote(): boolean { return this.revisionNoteEnd > this.revisionNoteStart; }
+  get releaseReasonBytes(): Uint8Array { return bytesAt(this.buf, this.releaseReasonStart, this.releaseReasonEnd); }
+  get releaseReason(): string { return textAt(this.buf, this.releaseReasonStart, this.releaseReasonEnd); }
+  get hasReleaseReason(): boolean { return this.releaseReasonEnd > this.releaseReasonStart; }
+  get chainIdBytes(): Uint8Array { return bytesAt(this.buf, this.chainIdStart, this.chainIdEnd); }
+  get chainId(): string { return textAt(this.buf, this.chainIdStart, this.chainIdEnd); }
+  get hasChainId(): boolean { return this.chainIdEnd > this.chainIdStart; }
+  get chainConfigJsonBytes(): Uint8Array { return bytesAt(this.buf, this.chainConfigJsonStart, this.chainConfigJsonEnd); }
+  get chainConfigJson(): string { return textAt(this.buf, this.chainConfigJsonStart, this.chainConfigJsonEnd); }
+  get hasChainConfigJson(): boolean { return this.chainConfigJsonEnd > this.chainConfigJsonStart; }
+  get waitingForBytes(): Uint8Array[] { return mapRanges(this.buf, this.waitingForStart, this.waitingForEnd, this.waitingForCount, bytesAt); }
+  get waitingFor(): JobDependencyReader[] { return mapRanges(this.buf, this.waitingForStart, this.waitingForEnd, this.waitingForCount, (buf, start, end) => new JobDependencyReader().read(buf, start, end)); }
+  waitingForAt(index: number): JobDependencyReader { return new JobDependencyReader().read(this.buf, this.waitingForStart[index], this.waitingForEnd[index]); }
+  get batchIdBytes(): Uint8Array { return bytesAt(this.buf, this.batchIdStart, this.batchIdEnd); }
+  get batchId(): string { return textAt(this.buf, this.batchIdStart, this.batchIdEnd); }
+  get hasBatchId(): boolean { return this.batchIdEnd > this.batchIdStart; }
+  get scheduleIdBytes(): Uint8Array { return bytesAt(this.buf, this.scheduleIdStart, this.scheduleIdEnd); }
+  get scheduleId(): string { return textAt(this.buf, this.scheduleIdStart, this.scheduleIdEnd); }
+  get hasScheduleId(): boolean { return this.scheduleIdEnd > this.scheduleIdStart; }
+  get scheduleSlotAtBytes(): Uint8Array { return bytesAt(this.buf, this.scheduleSlotAtStart, this.scheduleSlotAtEnd); }
+  get scheduleSlotAt(): TimestampReader { return new TimestampReader().read(this.buf, this.scheduleSlotAtStart, this.scheduleSlotAtEnd); }
+  get callbackUrlBytes(): Uint8Array { return bytesAt(this.buf, this.callbackUrlStart, this.callbackUrlEnd); }
+  get callbackUrl(): string { return textAt(this.buf, this.callbackUrlStart, this.callbackUrlEnd); }
+  get hasCallbackUrl(): boolean { return this.callbackUrlEnd > this.callbackUrlStart; }
+  get creatorBytes(): Uint8Array { return bytesAt(this.buf, this.creatorStart, this.creatorEnd); }
+  get creator(): string { return textAt(this.buf, this.creatorStart, this.creatorEnd); }
+  get hasCreator(): boolean { return this.creatorEnd > this.creatorStart; }
+  get artifactsBytes(): Uint8Array[] { return mapRanges(this.buf, this.artifactsStart, this.artifactsEnd, this.artifactsCount, bytesAt); }
+  get artifacts(): JobArtifactReader[] { return mapRanges(this.buf, this.artifactsStart, this.artifactsEnd, this.artifactsCount, (buf, start, end) => new JobArtifactReader().read(buf, start, end)); }
+  artifactsAt(index: number): JobArtifactReader { return new JobArtifactReader().read(this.buf, this.artifactsStart[index], this.artifactsEnd[index]); }
+  get flowBytes(): Uint8Array { return bytesAt(this.buf, this.flowStart, this.flowEnd); }
+  get flow(): FlowReader { return new FlowReader().read(this.buf, this.flowStart, this.flowEnd); }
+  get parentStepBytes(): Uint8Array { return bytesAt(this.buf, this.parentStepStart, this.parentStepEnd); }
+  get parentStep(): string { return textAt(this.buf, this.parentStepStart, this.parentStepEnd); }
+  get hasParentStep(): boolean { return this.parentStepEnd > this.parentStepStart; }
+  get awaitedBytes(): Uint8Array { return bytesAt(this.buf, this.awaitedStart, this.awaitedEnd); }
+  get awaited(): AwaitedStepReader { return new AwaitedStepReader().read(this.buf, this.awaitedStart, this.awaitedEnd); }
+  get holdsBytes(): Uint8Array[] { return mapRanges(this.buf, this.holdsStart, this.holdsEnd, this.holdsCount, bytesAt); }
+  get holds(): HoldReader[] { return mapRanges(this.buf, this.holdsStart, this.holdsEnd, this.holdsCount, (buf, start, end) => new HoldReader().read(buf, start, end)); }
+  holdsAt(index: number): HoldReader { return new HoldReader().read(this.buf, this.holdsStart[index], this.holdsEnd[index]); }
+  get idempotencyKeyBytes(): Uint8Array { return bytesAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get idempotencyKey(): string { return textAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get hasIdempotencyKey(): boolean { return this.idempotencyKeyEnd > this.idempotencyKeyStart; }
+  get callbackOfBytes(): Uint8Array { return bytesAt(this.buf, this.callbackOfStart, this.callbackOfEnd); }
+  get callbackOf(): JobBatchReader { return new JobBatchReader().read(this.buf, this.callbackOfStart, this.callbackOfEnd); }
+  get resultErrorBytes(): Uint8Array { return bytesAt(this.buf, this.resultErrorStart, this.resultErrorEnd); }
+  get resultError(): string { return textAt(this.buf, this.resultErrorStart, this.resultErrorEnd); }
+  get hasResultError(): boolean { return this.resultErrorEnd > this.resultErrorStart; }
+  get pointOfNoReturnBytes(): Uint8Array { return bytesAt(this.buf, this.pointOfNoReturnStart, this.pointOfNoReturnEnd); }
+  get pointOfNoReturn(): string { return textAt(this.buf, this.pointOfNoReturnStart, this.pointOfNoReturnEnd); }
+  get hasPointOfNoReturn(): boolean { return this.pointOfNoReturnEnd > this.pointOfNoReturnStart; }
+  get undoingBytes(): Uint8Array { return bytesAt(this.buf, this.undoingStart, this.undoingEnd); }
+  get undoing(): UndoingReader { return new UndoingReader().read(this.buf, this.undoingStart, this.undoingEnd); }
+  get retriedAsBytes(): Uint8Array { return bytesAt(this.buf, this.retriedAsStart, this.retriedAsEnd); }
+  get retriedAs(): string { return textAt(this.buf, this.retriedAsStart, this.retriedAsEnd); }
+  get hasRetriedAs(): boolean { return this.retriedAsEnd > this.retriedAsStart; }
+  get stableKeyBytes(): Uint8Array { return bytesAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
+  get stableKey(): string { return textAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
+  get hasStableKey(): boolean { return this.stableKeyEnd > this.stableKeyStart; }
+  get optionsBytes(): Uint8Array { return bytesAt(this.buf, this.optionsStart, this.optionsEnd); }
+  get options(): EnqueueRequestReader { return new EnqueueRequestReader().read(this.buf, this.optionsStart, this.optionsEnd); }
+  get hiddenFieldsBytes(): Uint8Array[] { return mapRanges(this.buf, this.hiddenFieldsStart, this.hiddenFieldsEnd, this.hiddenFieldsCount, bytesAt); }
+  get hiddenFields(): string[] { return mapRanges(this.buf, this.hiddenFieldsStart, this.hiddenFieldsEnd, this.hiddenFieldsCount, textAt); }
+}
+
+/** Tags of corvo.v1.Job for the put functions. */
+export const JobTag = {
+  id: 10,
+  queue: 18,
+  state: 24,
+  payloadJson: 34,
+  priority: 40,
+  attempt: 48,
+  maxRetries: 56,
+  retryBackoff: 66,
+  retryBaseDelayMs: 72,
+  retryMaxDelayMs: 80,
+  uniqueKey: 90,
+  workerId: 98,
+  hostname: 106,
+  tagsJson: 114,
+  progressJson: 122,
+  checkpointJson: 130,
+  resultJson: 138,
+  leaseExpiresAt: 146,
+  scheduledAt: 154,
+  expireAt: 162,
+  parentId: 170,
+  createdAt: 178,
+  startedAt: 186,
+  completedAt: 194,
+  failedAt: 202,
+  errors: 210,
+  agent: 218,
+  holdReason: 226,
+  fence: 232,
+  cancelledAt: 242,
+  revisionNote: 962,
+  revisions: 968,
+  costUsd: 977,
+  releases: 984,
+  releaseReason: 994,
+  chainId: 938,
+  chainStep: 944,
+  chainConfigJson: 954,
+  waitingFor: 922,
+  batchId: 930,
+  scheduleId: 1202,
+  scheduleSlotAt: 1210,
+  callbackUrl: 1218,
+  creator: 1162,
+  artifacts: 1226,
+  flow: 1074,
+  timeLimitMs: 1080,
+  stepCount: 1280,
+  parentStep: 1290,
+  awaited: 1298,
+  holds: 1306,
+  idempotencyKey: 1362,
+  callbackOf: 1370,
+  resultError: 1378,
+  cancelCause: 1384,
+  ending: 1312,
+  undoCount: 1320,
+  undoneCount: 1328,
+  pointOfNoReturn: 1338,
+  undoing: 1346,
+  retriedAs: 1354,
+  stableKey: 1426,
+  options: 2522,
+  changedIndex: 2880,
+  hiddenFields: 2802,
+} as const;
+
+/** What `encodeJob` writes. What is absent or zero is not written. */
+export interface JobInit {
+  id?: string | Uint8Array;
+  queue?: string | Uint8Array;
+  state?: number;
+  payloadJson?: string | Uint8Array;
+  priority?: number;
+  attempt?: number;
+  maxRetries?: number;
+  retryBackoff?: string | Uint8Array;
+  retryBaseDelayMs?: number | bigint;
+  retryMaxDelayMs?: number | bigint;
+  uniqueKey?: string | Uint8Array;
+  workerId?: string | Uint8Array;
+  hostname?: string | Uint8Array;
+  tagsJson?: string | Uint8Array;
+  progressJson?: string | Uint8Array;
+  checkpointJson?: string | Uint8Array;
+  resultJson?: string | Uint8Array;
+  leaseExpiresAt?: TimestampInit;
+  scheduledAt?: TimestampInit;
+  expireAt?: TimestampInit;
+  parentId?: string | Uint8Array;
+  createdAt?: TimestampInit;
+  startedAt?: TimestampInit;
+  completedAt?: TimestampInit;
+  failedAt?: TimestampInit;
+  errors?: readonly JobErrorInit[];
+  agent?: AgentStateInit;
+  holdReason?: string | Uint8Array;
+  fence?: number | bigint;
+  cancelledAt?: TimestampInit;
+  revisionNote?: string | Uint8Array;
+  revisions?: number;
+  costUsd?: number;
+  releases?: number;
+  releaseReason?: string | Uint8Array;
+  chainId?: string | Uint8Array;
+  chainStep?: number;
+  chainConfigJson?: string | Uint8Array;
+  waitingFor?: readonly JobDependencyInit[];
+  batchId?: string | Uint8Array;
+  scheduleId?: string | Uint8Array;
+  scheduleSlotAt?: TimestampInit;
+  callbackUrl?: string | Uint8Array;
+  creator?: string | Uint8Array;
+  artifacts?: readonly JobArtifactInit[];
+  flow?: FlowInit;
+  timeLimitMs?: number | bigint;
+  stepCount?: number;
+  parentStep?: string | Uint8Array;
+  awaited?: AwaitedStepInit;
+  holds?: readonly HoldInit[];
+  idempotencyKey?: string | Uint8Array;
+  callbackOf?: JobBatchInit;
+  resultError?: string | Uint8Array;
+  cancelCause?: number;
+  ending?: number;
+  undoCount?: number;
+  undoneCount?: number;
+  pointOfNoReturn?: string | Uint8Array;
+  undoing?: UndoingInit;
+  retriedAs?: string | Uint8Array;
+  stableKey?: string | Uint8Array;
+  options?: EnqueueRequestInit;
+  changedIndex?: number | bigint;
+  hiddenFields?: readonly (string | Uint8Array)[];
+}
+
+let leaseExpiresAtOfJob = 0;
+let scheduledAtOfJob = 0;
+let expireAtOfJob = 0;
+let createdAtOfJob = 0;
+let startedAtOfJob = 0;
+let completedAtOfJob = 0;
+let failedAtOfJob = 0;
+let errorsOfJob = 0;
+let agentOfJob = 0;
+let cancelledAtOfJob = 0;
+let waitingForOfJob = 0;
+let scheduleSlotAtOfJob = 0;
+let artifactsOfJob = 0;
+let flowOfJob = 0;
+let awaitedOfJob = 0;
+let holdsOfJob = 0;
+let callbackOfOfJob = 0;
+let undoingOfJob = 0;
+let optionsOfJob = 0;
+/** Writes the fields of corvo.v1.Job, without a length before them. */
+export function encodeJob(w: Writer, init: JobInit): void {
+  if (init.id !== undefined && init.id.length > 0) putStringOrBytes(w, 10, init.id);
+  if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 18, init.queue);
+  if (init.state !== undefined && init.state !== 0) putInt32(w, 24, init.state);
+  if (init.payloadJson !== undefined && init.payloadJson.length > 0) putStringOrBytes(w, 34, init.payloadJson);
+  if (init.priority !== undefined && init.priority !== 0) putInt32(w, 40, init.priority);
+  if (init.attempt !== undefined && init.attempt !== 0) putInt32(w, 48, init.attempt);
+  if (init.maxRetries !== undefined && init.maxRetries !== 0) putInt32(w, 56, init.maxRetries);
+  if (init.retryBackoff !== undefined && init.retryBackoff.length > 0) putStringOrBytes(w, 66, init.retryBackoff);
+  if (init.retryBaseDelayMs !== undefined && init.retryBaseDelayMs != 0) putInt64OrBigInt(w, 72, init.retryBaseDelayMs);
+  if (init.retryMaxDelayMs !== undefined && init.retryMaxDelayMs != 0) putInt64OrBigInt(w, 80, init.retryMaxDelayMs);
+  if (init.uniqueKey !== undefined && init.uniqueKey.length > 0) putStringOrBytes(w, 90, init.uniqueKey);
+  if (init.workerId !== undefined && init.workerId.length > 0) putStringOrBytes(w, 98, init.workerId);
+  if (init.hostname !== undefined && init.hostname.length > 0) putStringOrBytes(w, 106, init.hostname);
+  if (init.tagsJson !== undefined && init.tagsJson.length > 0) putStringOrBytes(w, 114, init.tagsJson);
+  if (init.progressJson !== undefined && init.progressJson.length > 0) putStringOrBytes(w, 122, init.progressJson);
+  if (init.checkpointJson !== undefined && init.checkpointJson.length > 0) putStringOrBytes(w, 130, init.checkpointJson);
+  if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 138, init.resultJson);
+  if (init.leaseExpiresAt !== undefined) {
+    const at = beginMessage(w, 146, leaseExpiresAtOfJob);
+    encodeTimestamp(w, init.leaseExpiresAt);
+    leaseExpiresAtOfJob = endMessage(w, at);
+  }
+  if (init.scheduledAt !== undefined) {
+    const at = beginMessage(w, 154, scheduledAtOfJob);
+    encodeTimestamp(w, init.scheduledAt);
+    scheduledAtOfJob = endMessage(w, at);
+  }
+  if (init.expireAt !== undefined) {
+    const at = beginMessage(w, 162, expireAtOfJob);
+    encodeTimestamp(w, init.expireAt);
+    expireAtOfJob = endMessage(w, at);
+  }
+  if (init.parentId !== undefined && init.parentId.length > 0) putStringOrBytes(w, 170, init.parentId);
+  if (init.createdAt !== undefined) {
+    const at = beginMessage(w, 178, createdAtOfJob);
+    encodeTimestamp(w, init.createdAt);
+    createdAtOfJob = endMessage(w, at);
+  }
+  if (init.startedAt !== undefined) {
+    const at = beginMessage(w, 186, startedAtOfJob);
+    encodeTimestamp(w, init.startedAt);
+    startedAtOfJob = endMessage(w, at);
+  }
+  if (init.completedAt !== undefined) {
+    const at = beginMessage(w, 194, completedAtOfJob);
+    encodeTimestamp(w, init.completedAt);
+    completedAtOfJob = endMessage(w, at);
+  }
+  if (init.failedAt !== undefined) {
+    const at = beginMessage(w, 202, failedAtOfJob);
+    encodeTimestamp(w, init.failedAt);
+    failedAtOfJob = endMessage(w, at);
+  }
+  if (init.errors !== undefined) {
+    for (const one of init.errors) {
+      const at = beginMessage(w, 210, errorsOfJob);
+      encodeJobError(w, one);
+      errorsOfJob = endMessage(w, at);
+    }
+  }
+  if (init.agent !== undefined) {
+    const at = beginMessage(w, 218, agentOfJob);
+    encodeAgentState(w, init.agent);
+    agentOfJob = endMessage(w, at);
+  }
+  if (init.holdReason !== undefined && init.holdReason.length > 0) putStringOrBytes(w, 226, init.holdReason);
+  if (init.fence !== undefined && init.fence != 0) putInt64OrBigInt(w, 232, init.fence);
+  if (init.cancelledAt !== undefined) {
+    const at = beginMessage(w, 242, cancelledAtOfJob);
+    encodeTimestamp(w, init.cancelledAt);
+    cancelledAtOfJob = endMessage(w, at);
+  }
+  if (init.waitingFor !== undefined) {
+    for (const one of init.waitingFor) {
+      const at = beginMessage(w, 922, waitingForOfJob);
+      encodeJobDependency(w, one);
+      waitingForOfJob = endMessage(w, at);
+    }
+  }
+  if (init.batchId !== undefined && init.batchId.length > 0) putStringOrBytes(w, 930, init.batchId);
+  if (init.chainId !== undefined && init.chainId.length > 0) putStringOrBytes(w, 938, init.chainId);
+  if (init.chainStep !== undefined) putInt32(w, 944, init.chainStep);
+  if (init.chainConfigJson !== undefined && init.chainConfigJson.length > 0) putStringOrBytes(w, 954, init.chainConfigJson);
+  if (init.revisionNote !== undefined && init.revisionNote.length > 0) putStringOrBytes(w, 962, init.revisionNote);
+  if (init.revisions !== undefined && init.revisions !== 0) putInt32(w, 968, init.revisions);
+  if (init.costUsd !== undefined && (init.costUsd !== 0 || Object.is(init.costUsd, -0))) putDouble(w, 977, init.costUsd);
+  if (init.releases !== undefined && init.releases !== 0) putUint32(w, 984, init.releases);
+  if (init.releaseReason !== undefined && init.releaseReason.length > 0) putStringOrBytes(w, 994, init.releaseReason);
+  if (init.flow !== undefined) {
+    const at = beginMessage(w, 1074, flowOfJob);
+    encodeFlow(w, init.flow);
+    flowOfJob = endMessage(w, at);
+  }
+  if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
+  if (init.creator !== undefined && init.creator.length > 0) putStringOrBytes(w, 1162, init.creator);
+  if (init.scheduleId !== undefined && init.scheduleId.length > 0) putStringOrBytes(w, 1202, init.scheduleId);
+  if (init.scheduleSlotAt !== undefined) {
+    const at = beginMessage(w, 1210, scheduleSlotAtOfJob);
+    encodeTimestamp(w, init.scheduleSlotAt);
+    scheduleSlotAtOfJob = endMessage(w, at);
+  }
+  if (init.callbackUrl !== undefined && init.callbackUrl.length > 0) putStringOrBytes(w, 1218, init.callbackUrl);
+  if (init.artifacts !== undefined) {
+    for (const one of init.artifacts) {
+      const at = beginMessage(w, 1226, artifactsOfJob);
+      encodeJobArtifact(w, one);
+      artifactsOfJob = endMessage(w, at);
+    }
+  }
+  if (init.stepCount !== undefined && init.stepCount !== 0) putUint32(w, 1280, init.stepCount);
+  if (init.parentStep !== undefined && init.parentStep.length > 0) putStringOrBytes(w, 1290, init.parentStep);
+  if (init.awaited !== undefined) {
+    const at = beginMessage(w, 1298, awaitedOfJob);
+    encodeAwaitedStep(w, init.awaited);
+    awaitedOfJob = endMessage(w, at);
+  }
+  if (init.holds !== undefined) {
+    for (const one of init.holds) {
+      const at = beginMessage(w, 1306, holdsOfJob);
+      encodeHold(w, one);
+      holdsOfJob = endMessage(w, at);
+    }
+  }
+  if (init.ending !== undefined && init.ending !== 0) putInt32(w, 1312, init.ending);
+  if (init.undoCount !== undefined && init.undoCount !== 0) putUint32(w, 1320, init.undoCount);
+  if (init.undoneCount !== undefined && init.undoneCount !== 0) putUint32(w, 1328, init.undoneCount);
+  if (init.pointOfNoReturn !== undefined && init.pointOfNoReturn.length > 0) putStringOrBytes(w, 1338, init.pointOfNoReturn);
+  if (init.undoing !== undefined) {
+    const at = beginMessage(w, 1346, undoingOfJob);
+    encodeUndoing(w, init.undoing);
+    undoingOfJob = endMessage(w, at);
+  }
+  if (init.retriedAs !== undefined && init.retriedAs.length > 0) putStringOrBytes(w, 1354, init.retriedAs);
+  if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 1362, init.idempotencyKey);
+  if (init.callbackOf !== undefined) {
+    const at = beginMessage(w, 1370, callbackOfOfJob);
+    encodeJobBatch(w, init.callbackOf);
+    callbackOfOfJob = endMessage(w, at);
+  }
+  if (init.resultError !== undefined && init.resultError.length > 0) putStringOrBytes(w, 1378, init.resultError);
+  if (init.cancelCause !== undefined && init.cancelCause !== 0) putInt32(w, 1384, init.cancelCause);
+  if (init.stableKey !== undefined && init.stableKey.length > 0) putStringOrBytes(w, 1426, init.stableKey);
+  if (init.options !== undefined) {
+    const at = beginMessage(w, 2522, optionsOfJob);
+    encodeEnqueueRequest(w, init.options);
+    optionsOfJob = endMessage(w, at);
+  }
+  if (init.hiddenFields !== undefined) for (const one of init.hiddenFields) putStringOrBytes(w, 2802, one);
+  if (init.changedIndex !== undefined && init.changedIndex != 0) putInt64OrBigInt(w, 2880, init.changedIndex);
+}
+
+/** Reads corvo.v1.JobDependency. */
+export class JobDependencyReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  jobIdStart = 0;
+  jobIdEnd = 0;
+  stateStart = 0;
+  stateEnd = 0;
+  met = false;
+  reasonStart = 0;
+  reasonEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.jobIdStart = 0;
+    this.jobIdEnd = 0;
+    this.stateStart = 0;
+    this.stateEnd = 0;
+    this.met = false;
+    this.reasonStart = 0;
+    this.reasonEnd = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobIdEnd !== 0) this.hasUnknown = true;
+          this.jobIdStart = pos;
+          this.jobIdEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stateEnd !== 0) this.hasUnknown = true;
+          this.stateStart = pos;
+          this.stateEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.met = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.met = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.reasonEnd !== 0) this.hasUnknown = true;
+          this.reasonStart = pos;
+          this.reasonEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get stateBytes(): Uint8Array { return bytesAt(this.buf, this.stateStart, this.stateEnd); }
+  get state(): string { return textAt(this.buf, this.stateStart, this.stateEnd); }
+  get hasState(): boolean { return this.stateEnd > this.stateStart; }
+  get reasonBytes(): Uint8Array { return bytesAt(this.buf, this.reasonStart, this.reasonEnd); }
+  get reason(): string { return textAt(this.buf, this.reasonStart, this.reasonEnd); }
+  get hasReason(): boolean { return this.reasonEnd > this.reasonStart; }
+}
+
+/** Tags of corvo.v1.JobDependency for the put functions. */
+export const JobDependencyTag = {
+  jobId: 10,
+  state: 18,
+  met: 24,
+  reason: 34,
+} as const;
+
+/** What `encodeJobDependency` writes. What is absent or zero is not written. */
+export interface JobDependencyInit {
+  jobId?: string | Uint8Array;
+  state?: string | Uint8Array;
+  met?: boolean;
+  reason?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.JobDependency, without a length before them. */
+export function encodeJobDependency(w: Writer, init: JobDependencyInit): void {
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.state !== undefined && init.state.length > 0) putStringOrBytes(w, 18, init.state);
+  if (init.met !== undefined && init.met) putBool(w, 24, init.met);
+  if (init.reason !== undefined && init.reason.length > 0) putStringOrBytes(w, 34, init.reason);
+}
+
+/** Tags of corvo.v1.GetJobRequest for the put functions. */
+export const GetJobRequestTag = {
+  jobId: 10,
+  minIndex: 1528,
+} as const;
+
+/** What `encodeGetJobRequest` writes. What is absent or zero is not written. */
+export interface GetJobRequestInit {
+  jobId?: string | Uint8Array;
+  minIndex?: number | bigint;
+}
+
+/** Writes the fields of corvo.v1.GetJobRequest, without a length before them. */
+export function encodeGetJobRequest(w: Writer, init: GetJobRequestInit): void {
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.minIndex !== undefined && init.minIndex != 0) putInt64OrBigInt(w, 1528, init.minIndex);
+}
+
+/** Reads corvo.v1.GetJobResponse. */
+export class GetJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  jobStart = 0;
+  jobEnd = 0;
+  hasJob = false;
+  logIndex = -0;
+  logIndexLo = -0;
+  logIndexHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.jobStart = 0;
+    this.jobEnd = 0;
+    this.hasJob = false;
+    this.logIndex = 0;
+    this.logIndexLo = 0;
+    this.logIndexHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobEnd !== 0) this.hasUnknown = true;
+          this.jobStart = pos;
+          this.jobEnd = pos += n;
+          this.hasJob = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 192: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
+            this.logIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.logIndex = this.hi * 4294967296 + this.lo;
+            this.logIndexLo = this.lo;
+            this.logIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+  get jobBytes(): Uint8Array { return bytesAt(this.buf, this.jobStart, this.jobEnd); }
+  get job(): JobReader { return new JobReader().read(this.buf, this.jobStart, this.jobEnd); }
+}
+
+/** Tags of corvo.v1.GetJobResponse for the put functions. */
+export const GetJobResponseTag = {
+  job: 10,
+  logIndex: 1536,
+} as const;
+
+/** What `encodeGetJobResponse` writes. What is absent or zero is not written. */
+export interface GetJobResponseInit {
+  job?: JobInit;
+  logIndex?: number | bigint;
+}
+
+let jobOfGetJobResponse = 0;
+/** Writes the fields of corvo.v1.GetJobResponse, without a length before them. */
+export function encodeGetJobResponse(w: Writer, init: GetJobResponseInit): void {
+  if (init.job !== undefined) {
+    const at = beginMessage(w, 10, jobOfGetJobResponse);
+    encodeJob(w, init.job);
+    jobOfGetJobResponse = endMessage(w, at);
+  }
+  if (init.logIndex !== undefined && init.logIndex != 0) putInt64OrBigInt(w, 1536, init.logIndex);
+}
+
+/** Tags of corvo.v1.FindJobRequest for the put functions. */
+export const FindJobRequestTag = {
+  idempotencyKey: 10,
+  queue: 18,
+  uniqueKey: 26,
+  minIndex: 1528,
+} as const;
+
+/** What `encodeFindJobRequest` writes. What is absent or zero is not written. */
+export interface FindJobRequestInit {
+  idempotencyKey?: string | Uint8Array;
+  queue?: string | Uint8Array;
+  uniqueKey?: string | Uint8Array;
+  minIndex?: number | bigint;
+}
+
+/** Writes the fields of corvo.v1.FindJobRequest, without a length before them. */
+export function encodeFindJobRequest(w: Writer, init: FindJobRequestInit): void {
+  if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 10, init.idempotencyKey);
+  if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 18, init.queue);
+  if (init.uniqueKey !== undefined && init.uniqueKey.length > 0) putStringOrBytes(w, 26, init.uniqueKey);
+  if (init.minIndex !== undefined && init.minIndex != 0) putInt64OrBigInt(w, 1528, init.minIndex);
+}
+
+/** Reads corvo.v1.FindJobResponse. */
+export class FindJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  jobStart = 0;
+  jobEnd = 0;
+  hasJob = false;
+  logIndex = -0;
+  logIndexLo = -0;
+  logIndexHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.jobStart = 0;
+    this.jobEnd = 0;
+    this.hasJob = false;
+    this.logIndex = 0;
+    this.logIndexLo = 0;
+    this.logIndexHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobEnd !== 0) this.hasUnknown = true;
+          this.jobStart = pos;
+          this.jobEnd = pos += n;
+          this.hasJob = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 192: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
+            this.logIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.logIndex = this.hi * 4294967296 + this.lo;
+            this.logIndexLo = this.lo;
+            this.logIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+  get jobBytes(): Uint8Array { return bytesAt(this.buf, this.jobStart, this.jobEnd); }
+  get job(): JobReader { return new JobReader().read(this.buf, this.jobStart, this.jobEnd); }
+}
+
+/** Tags of corvo.v1.FindJobResponse for the put functions. */
+export const FindJobResponseTag = {
+  job: 10,
+  logIndex: 1536,
+} as const;
+
+/** What `encodeFindJobResponse` writes. What is absent or zero is not written. */
+export interface FindJobResponseInit {
+  job?: JobInit;
+  logIndex?: number | bigint;
+}
+
+let jobOfFindJobResponse = 0;
+/** Writes the fields of corvo.v1.FindJobResponse, without a length before them. */
+export function encodeFindJobResponse(w: Writer, init: FindJobResponseInit): void {
+  if (init.job !== undefined) {
+    const at = beginMessage(w, 10, jobOfFindJobResponse);
+    encodeJob(w, init.job);
+    jobOfFindJobResponse = endMessage(w, at);
+  }
+  if (init.logIndex !== undefined && init.logIndex != 0) putInt64OrBigInt(w, 1536, init.logIndex);
+}
 
 /** Reads corvo.v1.RetryJobRequest. */
 export class RetryJobRequestReader extends Reader {
@@ -278,6 +2998,116 @@ export function encodeRetryJobRequest(w: Writer, init: RetryJobRequestInit): voi
   }
 }
 
+/** Reads corvo.v1.RetryJobResponse. */
+export class RetryJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  statusStart = 0;
+  statusEnd = 0;
+  holdReasonStart = 0;
+  holdReasonEnd = 0;
+  newJobIdStart = 0;
+  newJobIdEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    this.holdReasonStart = 0;
+    this.holdReasonEnd = 0;
+    this.newJobIdStart = 0;
+    this.newJobIdEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.holdReasonEnd !== 0) this.hasUnknown = true;
+          this.holdReasonStart = pos;
+          this.holdReasonEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.newJobIdEnd !== 0) this.hasUnknown = true;
+          this.newJobIdStart = pos;
+          this.newJobIdEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+  get statusBytes(): Uint8Array { return bytesAt(this.buf, this.statusStart, this.statusEnd); }
+  get status(): string { return textAt(this.buf, this.statusStart, this.statusEnd); }
+  get hasStatus(): boolean { return this.statusEnd > this.statusStart; }
+  get holdReasonBytes(): Uint8Array { return bytesAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get holdReason(): string { return textAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get hasHoldReason(): boolean { return this.holdReasonEnd > this.holdReasonStart; }
+  get newJobIdBytes(): Uint8Array { return bytesAt(this.buf, this.newJobIdStart, this.newJobIdEnd); }
+  get newJobId(): string { return textAt(this.buf, this.newJobIdStart, this.newJobIdEnd); }
+  get hasNewJobId(): boolean { return this.newJobIdEnd > this.newJobIdStart; }
+}
+
 /** Tags of corvo.v1.RetryJobResponse for the put functions. */
 export const RetryJobResponseTag = {
   status: 10,
@@ -532,6 +3362,183 @@ export function encodeCancelJobRequest(w: Writer, init: CancelJobRequestInit): v
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
+/** Reads corvo.v1.CancelJobResponse. */
+export class CancelJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  statusStart = 0;
+  statusEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+  get statusBytes(): Uint8Array { return bytesAt(this.buf, this.statusStart, this.statusEnd); }
+  get status(): string { return textAt(this.buf, this.statusStart, this.statusEnd); }
+  get hasStatus(): boolean { return this.statusEnd > this.statusStart; }
+}
+
+/** Tags of corvo.v1.CancelJobResponse for the put functions. */
+export const CancelJobResponseTag = {
+  status: 10,
+} as const;
+
+/** What `encodeCancelJobResponse` writes. What is absent or zero is not written. */
+export interface CancelJobResponseInit {
+  status?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.CancelJobResponse, without a length before them. */
+export function encodeCancelJobResponse(w: Writer, init: CancelJobResponseInit): void {
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
+}
+
+/** Tags of corvo.v1.HoldJobRequest for the put functions. */
+export const HoldJobRequestTag = {
+  jobId: 10,
+  requestId: 882,
+  validateOnly: 1520,
+  note: 986,
+  ifState: 1002,
+} as const;
+
+/** What `encodeHoldJobRequest` writes. What is absent or zero is not written. */
+export interface HoldJobRequestInit {
+  jobId?: string | Uint8Array;
+  requestId?: string | Uint8Array;
+  validateOnly?: boolean;
+  note?: string | Uint8Array;
+  ifState?: readonly (string | Uint8Array)[];
+}
+
+/** Writes the fields of corvo.v1.HoldJobRequest, without a length before them. */
+export function encodeHoldJobRequest(w: Writer, init: HoldJobRequestInit): void {
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
+  if (init.ifState !== undefined) for (const one of init.ifState) putStringOrBytes(w, 1002, one);
+  if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Reads corvo.v1.HoldJobResponse. */
+export class HoldJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  statusStart = 0;
+  statusEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+  get statusBytes(): Uint8Array { return bytesAt(this.buf, this.statusStart, this.statusEnd); }
+  get status(): string { return textAt(this.buf, this.statusStart, this.statusEnd); }
+  get hasStatus(): boolean { return this.statusEnd > this.statusStart; }
+}
+
+/** Tags of corvo.v1.HoldJobResponse for the put functions. */
+export const HoldJobResponseTag = {
+  status: 10,
+} as const;
+
+/** What `encodeHoldJobResponse` writes. What is absent or zero is not written. */
+export interface HoldJobResponseInit {
+  status?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.HoldJobResponse, without a length before them. */
+export function encodeHoldJobResponse(w: Writer, init: HoldJobResponseInit): void {
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
+}
+
 /** Reads corvo.v1.ApproveJobRequest. */
 export class ApproveJobRequestReader extends Reader {
   buf: Uint8Array = nothing;
@@ -718,6 +3725,116 @@ export function encodeApproveJobRequest(w: Writer, init: ApproveJobRequestInit):
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
   if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 1002, init.holdId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Reads corvo.v1.ApproveJobResponse. */
+export class ApproveJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  statusStart = 0;
+  statusEnd = 0;
+  decisionStart = 0;
+  decisionEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    this.decisionStart = 0;
+    this.decisionEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 100: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.decisionEnd !== 0) this.hasUnknown = true;
+          this.decisionStart = pos;
+          this.decisionEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+  get statusBytes(): Uint8Array { return bytesAt(this.buf, this.statusStart, this.statusEnd); }
+  get status(): string { return textAt(this.buf, this.statusStart, this.statusEnd); }
+  get hasStatus(): boolean { return this.statusEnd > this.statusStart; }
+  get decisionBytes(): Uint8Array { return bytesAt(this.buf, this.decisionStart, this.decisionEnd); }
+  get decision(): string { return textAt(this.buf, this.decisionStart, this.decisionEnd); }
+  get hasDecision(): boolean { return this.decisionEnd > this.decisionStart; }
+}
+
+/** Tags of corvo.v1.ApproveJobResponse for the put functions. */
+export const ApproveJobResponseTag = {
+  status: 10,
+  decision: 802,
+} as const;
+
+/** What `encodeApproveJobResponse` writes. What is absent or zero is not written. */
+export interface ApproveJobResponseInit {
+  status?: string | Uint8Array;
+  decision?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.ApproveJobResponse, without a length before them. */
+export function encodeApproveJobResponse(w: Writer, init: ApproveJobResponseInit): void {
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
+  if (init.decision !== undefined && init.decision.length > 0) putStringOrBytes(w, 802, init.decision);
 }
 
 /** Reads corvo.v1.RejectJobRequest. */
@@ -985,6 +4102,116 @@ export function encodeRejectJobRequest(w: Writer, init: RejectJobRequestInit): v
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
+/** Reads corvo.v1.RejectJobResponse. */
+export class RejectJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  statusStart = 0;
+  statusEnd = 0;
+  decisionStart = 0;
+  decisionEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    this.decisionStart = 0;
+    this.decisionEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 100: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.decisionEnd !== 0) this.hasUnknown = true;
+          this.decisionStart = pos;
+          this.decisionEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+  get statusBytes(): Uint8Array { return bytesAt(this.buf, this.statusStart, this.statusEnd); }
+  get status(): string { return textAt(this.buf, this.statusStart, this.statusEnd); }
+  get hasStatus(): boolean { return this.statusEnd > this.statusStart; }
+  get decisionBytes(): Uint8Array { return bytesAt(this.buf, this.decisionStart, this.decisionEnd); }
+  get decision(): string { return textAt(this.buf, this.decisionStart, this.decisionEnd); }
+  get hasDecision(): boolean { return this.decisionEnd > this.decisionStart; }
+}
+
+/** Tags of corvo.v1.RejectJobResponse for the put functions. */
+export const RejectJobResponseTag = {
+  status: 10,
+  decision: 802,
+} as const;
+
+/** What `encodeRejectJobResponse` writes. What is absent or zero is not written. */
+export interface RejectJobResponseInit {
+  status?: string | Uint8Array;
+  decision?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.RejectJobResponse, without a length before them. */
+export function encodeRejectJobResponse(w: Writer, init: RejectJobResponseInit): void {
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
+  if (init.decision !== undefined && init.decision.length > 0) putStringOrBytes(w, 802, init.decision);
+}
+
 /** Reads corvo.v1.MoveJobRequest. */
 export class MoveJobRequestReader extends Reader {
   buf: Uint8Array = nothing;
@@ -1178,6 +4405,81 @@ export function encodeMoveJobRequest(w: Writer, init: MoveJobRequestInit): void 
     encodeSeenJob(w, init.seen);
     seenOfMoveJobRequest = endMessage(w, at);
   }
+}
+
+/** Reads corvo.v1.MoveJobResponse. */
+export class MoveJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  statusStart = 0;
+  statusEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+  get statusBytes(): Uint8Array { return bytesAt(this.buf, this.statusStart, this.statusEnd); }
+  get status(): string { return textAt(this.buf, this.statusStart, this.statusEnd); }
+  get hasStatus(): boolean { return this.statusEnd > this.statusStart; }
+}
+
+/** Tags of corvo.v1.MoveJobResponse for the put functions. */
+export const MoveJobResponseTag = {
+  status: 10,
+} as const;
+
+/** What `encodeMoveJobResponse` writes. What is absent or zero is not written. */
+export interface MoveJobResponseInit {
+  status?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.MoveJobResponse, without a length before them. */
+export function encodeMoveJobResponse(w: Writer, init: MoveJobResponseInit): void {
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
 }
 
 /** Reads corvo.v1.DeleteJobRequest. */
@@ -1399,6 +4701,177 @@ export function encodeDeleteJobRequest(w: Writer, init: DeleteJobRequestInit): v
   }
 }
 
+/** Reads corvo.v1.DeleteJobResponse. */
+export class DeleteJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  statusStart = 0;
+  statusEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+  get statusBytes(): Uint8Array { return bytesAt(this.buf, this.statusStart, this.statusEnd); }
+  get status(): string { return textAt(this.buf, this.statusStart, this.statusEnd); }
+  get hasStatus(): boolean { return this.statusEnd > this.statusStart; }
+}
+
+/** Tags of corvo.v1.DeleteJobResponse for the put functions. */
+export const DeleteJobResponseTag = {
+  status: 10,
+} as const;
+
+/** What `encodeDeleteJobResponse` writes. What is absent or zero is not written. */
+export interface DeleteJobResponseInit {
+  status?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.DeleteJobResponse, without a length before them. */
+export function encodeDeleteJobResponse(w: Writer, init: DeleteJobResponseInit): void {
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
+}
+
+/** Tags of corvo.v1.RequeueJobRequest for the put functions. */
+export const RequeueJobRequestTag = {
+  jobId: 10,
+  requestId: 882,
+  validateOnly: 1520,
+} as const;
+
+/** What `encodeRequeueJobRequest` writes. What is absent or zero is not written. */
+export interface RequeueJobRequestInit {
+  jobId?: string | Uint8Array;
+  requestId?: string | Uint8Array;
+  validateOnly?: boolean;
+}
+
+/** Writes the fields of corvo.v1.RequeueJobRequest, without a length before them. */
+export function encodeRequeueJobRequest(w: Writer, init: RequeueJobRequestInit): void {
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Reads corvo.v1.RequeueJobResponse. */
+export class RequeueJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  statusStart = 0;
+  statusEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+  get statusBytes(): Uint8Array { return bytesAt(this.buf, this.statusStart, this.statusEnd); }
+  get status(): string { return textAt(this.buf, this.statusStart, this.statusEnd); }
+  get hasStatus(): boolean { return this.statusEnd > this.statusStart; }
+}
+
+/** Tags of corvo.v1.RequeueJobResponse for the put functions. */
+export const RequeueJobResponseTag = {
+  status: 10,
+} as const;
+
+/** What `encodeRequeueJobResponse` writes. What is absent or zero is not written. */
+export interface RequeueJobResponseInit {
+  status?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.RequeueJobResponse, without a length before them. */
+export function encodeRequeueJobResponse(w: Writer, init: RequeueJobResponseInit): void {
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
+}
+
 /** Reads corvo.v1.ChangeJobPriorityRequest. */
 export class ChangeJobPriorityRequestReader extends Reader {
   buf: Uint8Array = nothing;
@@ -1557,6 +5030,81 @@ export function encodeChangeJobPriorityRequest(w: Writer, init: ChangeJobPriorit
   if (init.priority !== undefined && init.priority.length > 0) putStringOrBytes(w, 18, init.priority);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Reads corvo.v1.ChangeJobPriorityResponse. */
+export class ChangeJobPriorityResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  statusStart = 0;
+  statusEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+  get statusBytes(): Uint8Array { return bytesAt(this.buf, this.statusStart, this.statusEnd); }
+  get status(): string { return textAt(this.buf, this.statusStart, this.statusEnd); }
+  get hasStatus(): boolean { return this.statusEnd > this.statusStart; }
+}
+
+/** Tags of corvo.v1.ChangeJobPriorityResponse for the put functions. */
+export const ChangeJobPriorityResponseTag = {
+  status: 10,
+} as const;
+
+/** What `encodeChangeJobPriorityResponse` writes. What is absent or zero is not written. */
+export interface ChangeJobPriorityResponseInit {
+  status?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.ChangeJobPriorityResponse, without a length before them. */
+export function encodeChangeJobPriorityResponse(w: Writer, init: ChangeJobPriorityResponseInit): void {
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
 }
 
 /** Reads corvo.v1.ChangeJobRequest. */
@@ -1958,6 +5506,165 @@ export function encodeChangeJobRequest(w: Writer, init: ChangeJobRequestInit): v
     encodeSeenJob(w, init.seen);
     seenOfChangeJobRequest = endMessage(w, at);
   }
+}
+
+/** Reads corvo.v1.ChangeJobResponse. */
+export class ChangeJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  jobIdStart = 0;
+  jobIdEnd = 0;
+  queueStart = 0;
+  queueEnd = 0;
+  state = 0;
+  decisionStart = 0;
+  decisionEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.jobIdStart = 0;
+    this.jobIdEnd = 0;
+    this.queueStart = 0;
+    this.queueEnd = 0;
+    this.state = 0;
+    this.decisionStart = 0;
+    this.decisionEnd = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobIdEnd !== 0) this.hasUnknown = true;
+          this.jobIdStart = pos;
+          this.jobIdEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.queueEnd !== 0) this.hasUnknown = true;
+          this.queueStart = pos;
+          this.queueEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.state = b;
+          } else {
+            this.pos = pos;
+            this.state = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 100: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.decisionEnd !== 0) this.hasUnknown = true;
+          this.decisionStart = pos;
+          this.decisionEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get decisionBytes(): Uint8Array { return bytesAt(this.buf, this.decisionStart, this.decisionEnd); }
+  get decision(): string { return textAt(this.buf, this.decisionStart, this.decisionEnd); }
+  get hasDecision(): boolean { return this.decisionEnd > this.decisionStart; }
+}
+
+/** Tags of corvo.v1.ChangeJobResponse for the put functions. */
+export const ChangeJobResponseTag = {
+  jobId: 10,
+  queue: 18,
+  state: 24,
+  decision: 802,
+} as const;
+
+/** What `encodeChangeJobResponse` writes. What is absent or zero is not written. */
+export interface ChangeJobResponseInit {
+  jobId?: string | Uint8Array;
+  queue?: string | Uint8Array;
+  state?: number;
+  decision?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.ChangeJobResponse, without a length before them. */
+export function encodeChangeJobResponse(w: Writer, init: ChangeJobResponseInit): void {
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 18, init.queue);
+  if (init.state !== undefined && init.state !== 0) putInt32(w, 24, init.state);
+  if (init.decision !== undefined && init.decision.length > 0) putStringOrBytes(w, 802, init.decision);
 }
 
 /** Reads corvo.v1.SeenJob. */

@@ -8,8 +8,7 @@
 import type { EnqueueRequestReader } from "./worker_fast.js";
 import { beginMessage, endMessage, putInt32, putRange, putUint64Parts, Writer } from "../fast/runtime.js";
 import type { EnqueueRequest } from "./worker_pb.js";
-import { EnqueueRequestSchema } from "./worker_pb.js";
-import { fromBinary } from "@bufbuild/protobuf";
+import { decodeEnqueueRequest } from "./decoders.js";
 
 
 function hasHandlerOptions(r: EnqueueRequestReader): boolean {
@@ -76,7 +75,7 @@ export function listedOptionBytes(r: EnqueueRequestReader): Uint8Array | undefin
 /** Returns `JobSummary.options`. */
 export function listedOptions(r: EnqueueRequestReader): EnqueueRequest | undefined {
   const bytes = listedOptionBytes(r);
-  return bytes && fromBinary(EnqueueRequestSchema, bytes);
+  return bytes && decodeEnqueueRequest(bytes);
 }
 
 /** Returns the bytes of `Job.options`, or undefined if the job has none of these options. */
@@ -89,5 +88,5 @@ export function detailOptionBytes(r: EnqueueRequestReader): Uint8Array | undefin
 /** Returns `Job.options`. */
 export function detailOptions(r: EnqueueRequestReader): EnqueueRequest | undefined {
   const bytes = detailOptionBytes(r);
-  return bytes && fromBinary(EnqueueRequestSchema, bytes);
+  return bytes && decodeEnqueueRequest(bytes);
 }

@@ -5,8 +5,104 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { putBool, putInt32, putStringOrBytes } from "../fast/runtime.js";
+import { bytesAt, nothing, putBool, putInt32, putStringOrBytes, Reader, textAt, truncated } from "../fast/runtime.js";
 
+
+/** Reads corvo.v1.AwaitedStep. */
+export class AwaitedStepReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  nameStart = 0;
+  nameEnd = 0;
+  waitingFor = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.nameStart = 0;
+    this.nameEnd = 0;
+    this.waitingFor = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.nameEnd !== 0) this.hasUnknown = true;
+          this.nameStart = pos;
+          this.nameEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.waitingFor = b;
+          } else {
+            this.pos = pos;
+            this.waitingFor = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+  get nameBytes(): Uint8Array { return bytesAt(this.buf, this.nameStart, this.nameEnd); }
+  get name(): string { return textAt(this.buf, this.nameStart, this.nameEnd); }
+  get hasName(): boolean { return this.nameEnd > this.nameStart; }
+}
+
+/** Tags of corvo.v1.AwaitedStep for the put functions. */
+export const AwaitedStepTag = {
+  name: 10,
+  waitingFor: 16,
+} as const;
+
+/** What `encodeAwaitedStep` writes. What is absent or zero is not written. */
+export interface AwaitedStepInit {
+  name?: string | Uint8Array;
+  waitingFor?: number;
+}
+
+/** Writes the fields of corvo.v1.AwaitedStep, without a length before them. */
+export function encodeAwaitedStep(w: Writer, init: AwaitedStepInit): void {
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
+  if (init.waitingFor !== undefined && init.waitingFor !== 0) putInt32(w, 16, init.waitingFor);
+}
 
 /** Tags of corvo.v1.PauseQueueRequest for the put functions. */
 export const PauseQueueRequestTag = {

@@ -3470,3 +3470,231 @@ export function encodeUnreadSignal(w: Writer, init: UnreadSignalInit): void {
   if (init.late !== undefined && init.late) putBool(w, 1760, init.late);
   if (init.hiddenFields !== undefined) for (const one of init.hiddenFields) putStringOrBytes(w, 2802, one);
 }
+
+/** Tags of corvo.v1.SignalJobRequest for the put functions. */
+export const SignalJobRequestTag = {
+  jobId: 10,
+  name: 34,
+  valueJson: 42,
+  fromToken: 48,
+  requestId: 882,
+  validateOnly: 1520,
+} as const;
+
+/** What `encodeSignalJobRequest` writes. What is absent or zero is not written. */
+export interface SignalJobRequestInit {
+  jobId?: string | Uint8Array;
+  name?: string | Uint8Array;
+  valueJson?: string | Uint8Array;
+  fromToken?: boolean;
+  requestId?: string | Uint8Array;
+  validateOnly?: boolean;
+}
+
+/** Writes the fields of corvo.v1.SignalJobRequest, without a length before them. */
+export function encodeSignalJobRequest(w: Writer, init: SignalJobRequestInit): void {
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 34, init.name);
+  if (init.valueJson !== undefined && init.valueJson.length > 0) putStringOrBytes(w, 42, init.valueJson);
+  if (init.fromToken !== undefined && init.fromToken) putBool(w, 48, init.fromToken);
+  if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Reads corvo.v1.SignalJobResponse. */
+export class SignalJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  jobIdStart = 0;
+  jobIdEnd = 0;
+  stepStart = 0;
+  stepEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.jobIdStart = 0;
+    this.jobIdEnd = 0;
+    this.stepStart = 0;
+    this.stepEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobIdEnd !== 0) this.hasUnknown = true;
+          this.jobIdStart = pos;
+          this.jobIdEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stepEnd !== 0) this.hasUnknown = true;
+          this.stepStart = pos;
+          this.stepEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get stepBytes(): Uint8Array { return bytesAt(this.buf, this.stepStart, this.stepEnd); }
+  get step(): string { return textAt(this.buf, this.stepStart, this.stepEnd); }
+  get hasStep(): boolean { return this.stepEnd > this.stepStart; }
+}
+
+/** Tags of corvo.v1.SignalJobResponse for the put functions. */
+export const SignalJobResponseTag = {
+  jobId: 10,
+  step: 18,
+} as const;
+
+/** What `encodeSignalJobResponse` writes. What is absent or zero is not written. */
+export interface SignalJobResponseInit {
+  jobId?: string | Uint8Array;
+  step?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.SignalJobResponse, without a length before them. */
+export function encodeSignalJobResponse(w: Writer, init: SignalJobResponseInit): void {
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.step !== undefined && init.step.length > 0) putStringOrBytes(w, 18, init.step);
+}
+
+/** Tags of corvo.v1.DeleteSignalsRequest for the put functions. */
+export const DeleteSignalsRequestTag = {
+  jobId: 10,
+  name: 18,
+  requestId: 882,
+  validateOnly: 1520,
+  maxSignals: 2040,
+} as const;
+
+/** What `encodeDeleteSignalsRequest` writes. What is absent or zero is not written. */
+export interface DeleteSignalsRequestInit {
+  jobId?: string | Uint8Array;
+  name?: string | Uint8Array;
+  requestId?: string | Uint8Array;
+  validateOnly?: boolean;
+  maxSignals?: number;
+}
+
+/** Writes the fields of corvo.v1.DeleteSignalsRequest, without a length before them. */
+export function encodeDeleteSignalsRequest(w: Writer, init: DeleteSignalsRequestInit): void {
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 18, init.name);
+  if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.maxSignals !== undefined) putUint32(w, 2040, init.maxSignals);
+}
+
+/** Reads corvo.v1.DeleteSignalsResponse. */
+export class DeleteSignalsResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  deleted = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.deleted = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.deleted = b;
+          } else {
+            this.pos = pos;
+            this.deleted = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.DeleteSignalsResponse for the put functions. */
+export const DeleteSignalsResponseTag = {
+  deleted: 8,
+} as const;
+
+/** What `encodeDeleteSignalsResponse` writes. What is absent or zero is not written. */
+export interface DeleteSignalsResponseInit {
+  deleted?: number;
+}
+
+/** Writes the fields of corvo.v1.DeleteSignalsResponse, without a length before them. */
+export function encodeDeleteSignalsResponse(w: Writer, init: DeleteSignalsResponseInit): void {
+  if (init.deleted !== undefined && init.deleted !== 0) putUint32(w, 8, init.deleted);
+}
