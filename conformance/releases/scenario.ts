@@ -43,6 +43,7 @@ async function addAccess(api: Api, scenario: Scenario): Promise<void> {
   await api.post("auth/roles", { name: "support", permissions, hide_data: true });
   const key = await api.post("auth/keys", { name: "acme-app", namespace: "acme", role: "app" });
   await api.post(`auth/keys/${key.key_hash}/roles`, { role: "painter" });
+  await api.post(`auth/keys/${key.key_hash}/sqs-credentials`, {});
   await api.post("auth/keys", { name: "scoped", role: "worker", queue_scope: "mail.*" });
   const { rest, url } = api.server;
   const ofBrowser = { "Content-Type": "application/json", Origin: url };

@@ -147,7 +147,7 @@ const requests: Record<string, () => Init | Promise<Init>> = {
 
 /** They only name what exists, or need other nodes or a provider. Their requests here need not be accepted. */
 const keepNoText =
-  /^(Delete\w+|UnassignRole|CancelBulkTask|RedeliverWebhook|\w*SignIn|JoinCluster|(Remove|Drain|Undrain)Node|TransferLeadership)$/;
+  /^(Delete\w+|UnassignRole|IssueSqsCredentials|CancelBulkTask|RedeliverWebhook|\w*SignIn|JoinCluster|(Remove|Drain|Undrain)Node|TransferLeadership)$/;
 
 async function usual(input: DescMessage): Promise<Init> {
   const named = input.fields.some(({ name }) => name === "job_id" || name === "queue") ? await pending() : {};

@@ -1,5 +1,5 @@
 // Rejects a request before it reaches a handler, for example because the cluster has no leader. The error must be in
-// the format of the client's protocol, which may be REST, Connect, gRPC or gRPC-Web.
+// the format of the client's protocol, which may be REST, Connect, gRPC, gRPC-Web or that of Amazon SQS.
 
 import type { ServerResponse } from "node:http";
 import type { RpcError } from "./calls/handler.js";
@@ -8,6 +8,8 @@ import { errorText, restError } from "./rest/errors.js";
 import { endStreamFlag, envelopeBytes } from "./rpc/envelope.js";
 import { connectErrorJson, grpcErrorTrailers, httpStatus } from "./rpc/errors.js";
 import { rpcType } from "./rpc/headers.js";
+import { toSqsError } from "./sqs/errors.js";
+import { sendSqsError, sqsActionOf } from "./sqs/wire.js";
 
 /**
  * Responds with an error in the request's own protocol, for a request that no handler has seen. `isRpc` says whether
@@ -17,7 +19,9 @@ export function respondWithError(request: NodeRequest, response: NodeResponse, i
   const out = response as ServerResponse;
   const contentType = request.headers["content-type"];
   const type = isRpc && request.method === "POST" ? rpcType(contentType) : undefined;
-  if (!isRpc) {
+  if (!isRpc && sqsActionOf(request.method, request.headers) !== undefined) {
+    sendSqsError(response, toSqsError(error));
+  } else if (!isRpc) {
     const e = restError(error, { errorCode: "" });
     out.writeHead(e.status, { "content-type": "application/json" }).end(errorText(e));
   } else if (type === undefined || !type.enveloped) {

@@ -41,6 +41,8 @@ import { whyNotReady } from "../monitoring/health.js";
 import type { RpcDeps } from "../rpc/deps.js";
 import type { NodeDeps } from "../shards/deps.js";
 import { needsShard } from "../shards/methods.js";
+import { SqsEndpoint } from "../sqs/endpoint.js";
+import { refuseQueryProtocol } from "../sqs/query-protocol.js";
 import type { Closable } from "../util/closers.js";
 import { detach } from "../util/uncaught.js";
 import type { Observers } from "./observers.js";
@@ -127,22 +129,29 @@ export async function listen(
   };
   const rest = restHandler(wiring, published, shared);
   requests.nameRoutes(routes, rest.table);
-  const { placement, forwardings } = placementOf(
-    wiring,
-    new ForwardRules(published, rest.table, options.shards),
-    shared,
-    observers,
-  );
   let isStopping = false;
   const readiness = () => (isStopping ? "the server is stopping" : whyNotReady(wiring.conditions));
+  const rules = new ForwardRules(published, rest.table, options.shards);
+  const { placement, forwardings } = placementOf(wiring, rules, shared, observers);
+  const sqs = new SqsEndpoint({
+    ...shared,
+    limits: transportLimits,
+    shards: ofShards.map((shard) => shard.sqs),
+    namespaces: node.namespaces,
+    routes: published,
+    rules,
+    metrics: observers.metrics,
+  });
+  const others = otherRequests(wiring, observers, rest, shared, readiness);
+  const wholeRest = counted(rest.whole, observers);
   const serving: ListenerOptions = {
     ...shared,
     probePaths,
     routes,
     // Authentication never turns off again while a listener runs, so later connections need no description.
     describePeer: (socket) => (guard.directory.open && !options.insecureOpen ? describePeer(socket) : undefined),
-    http: otherRequests(wiring, observers, rest, shared, readiness),
-    whole: counted(rest.whole, observers),
+    http: (req, res) => void (sqs.serve(req, res) || refuseQueryProtocol(req, res) || others(req, res)),
+    whole: (req, res) => wholeRest(req, res) || sqs.serve(req, res),
     compression: options.compression,
     strict: options.strictRequests,
     corsOrigins: options.corsOrigins,
@@ -217,6 +226,7 @@ function placementOf(wiring: Wiring, rules: ForwardRules, shared: Shared, { metr
       new Forwarding(cluster, rules, {
         ...shared,
         authenticate: first.codeq.before(first.guard.authenticate) as Guard["authenticate"],
+        claimedBy: first.guard.claimedBy,
         count: (outcome) => metrics.forwarded.inc({ outcome }),
       }),
   );

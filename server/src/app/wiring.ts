@@ -49,6 +49,7 @@ import { NamespaceShards } from "../shards/namespaces.js";
 import { ServerSettings } from "../shards/server-settings.js";
 import { type Shard, sumOver } from "../shards/shard.js";
 import { spreadLeaders } from "../shards/spread.js";
+import type { SqsDeps } from "../sqs/call.js";
 import type { Log } from "../util/log.js";
 import { RecentTimes } from "../util/recent-times.js";
 
@@ -74,6 +75,7 @@ export interface ShardWiring {
   readonly clusterServices: ClusterServiceDeps;
   readonly live: LiveDeps;
   readonly codeq: CodeqDeps;
+  readonly sqs: SqsDeps;
   /**
    * Notifies the components that wait for changes, such as event streams. Call this whenever the shard has applied a
    * Raft log entry.
@@ -172,13 +174,15 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
     const ofWorkers = { ...rpc, workers, workerCommands, clusterId: first.stores.identity.clusterId };
     const services = { ...ofWorkers, view, clientNames, events, jobWaits, bulkRunner, shard, shards, serverSettings };
     const clusterServices = { ...ofWorkers, ...node, conditions, view, shardLoads, commitTimes };
+    const native = { ...ofWorkers, events, streams, leaseWatches, queueSets: new QueueSets(replica) };
     return {
       rpc,
-      native: { ...ofWorkers, events, streams, leaseWatches, queueSets: new QueueSets(replica) },
+      native,
       services,
       clusterServices,
       live: { ...services, membership, conditions, clusterStatus: (call) => clusterStatus(clusterServices, call) },
       codeq: { ...rpc, ...node, ...codeqParts, events, jobWaits, workerCommands, search: searchService(services) },
+      sqs: { ...services, ...native },
       applied() {
         if (shard === first) firstCopy?.applied();
         serverSettings.applied();

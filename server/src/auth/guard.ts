@@ -8,6 +8,7 @@ import { clientAddress, clientNetwork } from "../util/addresses.js";
 import { AccessChanges } from "./access-changes.js";
 import { AuditLog, type AuditTarget } from "./audit-log.js";
 import { authorizeMessages, ruleOfMethod } from "./authorize-messages.js";
+import { awsAuthorizationOf } from "./aws-credentials.js";
 import { type CallLimitOptions, CallLimits } from "./call-limits.js";
 import { credentialOf, isJwt, sessionOf } from "./credential.js";
 import { Granting } from "./grants.js";
@@ -197,6 +198,31 @@ export class Guard {
     if (credential !== "" && (isJwt(credential) || this.directory.identify(credential) instanceof RpcError))
       return undefined;
     return this.peek(header, path, peer) as Principal | undefined;
+  }
+
+  /**
+   * Returns the caller that a request of an Amazon SQS client claims to come from. That is enough to route the request
+   * and to receive its body, but it grants no access before the signature has been verified. While authentication is
+   * off, any credentials will do.
+   */
+  readonly claimedBy = (header: (name: string) => string | undefined, peer: string): Principal | RpcError => {
+    const identity = this.directory.open
+      ? this.check("", header, peer)
+      : this.directory.identifyByAccessKeyId(awsAuthorizationOf(header)?.accessKeyId ?? "");
+    return identity instanceof RpcError ? identity : this.principals.of(identity, "");
+  };
+
+  /**
+   * Checks the permissions and the rate limit of a call whose principal was not found by `authenticate`. If the method
+   * charges for each item, pass their number, unless the call goes on to the method's route, which counts them.
+   */
+  permit(call: Call, items?: number): RpcError | undefined {
+    const [principal, access] = [principalOf(call)!, this.ruleOf(call)!];
+    const header = (name: string) => call.header(name);
+    const who = this.lost(principal, undefined) ?? this.authorize(principal, { header, peer: call.peer, access, call });
+    if (who instanceof RpcError) return who;
+    if (items === undefined || access.cost === undefined) return undefined;
+    return this.limits.spend(principal, access, items, header, call.peer);
   }
 
   private decide(
@@ -389,7 +415,7 @@ export class Guard {
   }
 
   /** Returns the access rule of a call's method. */
-  ruleOf({ method }: Call): Access | undefined {
+  ruleOf({ method }: Pick<Call, "method">): Access | undefined {
     return this.rulesOfMethods.get(method);
   }
 

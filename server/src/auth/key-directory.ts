@@ -43,6 +43,7 @@ export class Directory {
   /** Maps the secret of each API key that callers have used to the key's identity. `textOfKey` is the reverse map. */
   private readonly byText = new Map<string, Identity>();
   private readonly byHash = new Map<string, Identity>();
+  private readonly byAccessKeyId = new Map<string, Identity>();
   private readonly textOfKey = new Map<Identity, string>();
   private readonly keyCounts = new Map<string, number>();
   private readonly namespaceRecords = new Map<string, NamespaceRecord>();
@@ -126,6 +127,14 @@ export class Directory {
     return this.valid(identity);
   }
 
+  /** Returns the identity of the API key that has this access key ID, or the error to send. */
+  identifyByAccessKeyId(accessKeyId: string): Identity | RpcError {
+    this.refresh();
+    const identity = this.byAccessKeyId.get(accessKeyId);
+    if (identity !== undefined) return this.valid(identity);
+    return unauthenticated("Invalid access key ID. Get the credentials for an API key with: corvo key sqs NAME");
+  }
+
   /** Returns the identity with its current permissions, or an error if it is no longer valid. */
   valid(identity: Identity): Identity | RpcError {
     if (this.version !== this.engine.authVersion) this.refresh();
@@ -181,6 +190,7 @@ export class Directory {
     if (known === undefined) return false;
     this.revoke(known);
     this.byHash.delete(hash);
+    this.byAccessKeyId.delete(known.accessKeyId);
     return true;
   }
 
@@ -196,6 +206,9 @@ export class Directory {
     identity.namespace = command.namespace || defaultNamespace;
     identity.setScope(command.queueScope);
     identity.expiresAtMs = Number(command.expiresAtMs);
+    this.byAccessKeyId.delete(identity.accessKeyId);
+    identity.accessKeyId = command.accessKeyId;
+    if (command.accessKeyId !== "") this.byAccessKeyId.set(command.accessKeyId, identity);
     if (command.disabled) this.revoke(identity);
     else identity.gone = undefined;
     if (rightsOf(identity) !== before) identity.changed();

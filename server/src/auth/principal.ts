@@ -28,6 +28,8 @@ export class Identity {
   queueScope = "";
   /** Tests a queue's name against `queueScope`. It is undefined if the identity has no queue scope. */
   inScope: ((queue: string) => boolean) | undefined;
+  /** The ID under which clients of Amazon SQS use this API key. It is empty until somebody has asked for one. */
+  accessKeyId = "";
   /** When the credential expires, in Unix milliseconds, or 0 if it never does. */
   expiresAtMs = 0;
   /** The error to return to callers with this identity. It is set once the API key has been deleted or disabled. */

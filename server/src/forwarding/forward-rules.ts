@@ -7,7 +7,14 @@ import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { CallService } from "@corvo/gen/corvo/v1/call_pb.js";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type IncomingRequest, isSingleExchange, methodPath, type RestTable, type Route } from "@corvo/transport";
+import {
+  type IncomingRequest,
+  isSingleExchange,
+  methodPath,
+  type RestTable,
+  type Route,
+  sqsActionOf,
+} from "@corvo/transport";
 import { producerStreamMethods, workerStreamMethods } from "../util/codeq-streams.js";
 import { type RetryableRequest, retryable } from "./retryable.js";
 
@@ -54,6 +61,7 @@ export class ForwardRules {
   kindOf({ verb, path, header }: Pick<IncomingRequest, "verb" | "path" | "header">): Kind {
     if (verb === "OPTIONS") return "own";
     const method = this.methodFor(verb, path);
+    if (method === undefined && sqsActionOf(verb, header) !== undefined) return "write";
     if (method === undefined) return !leaderPaths.test(path) ? "own" : verb === "GET" ? "read" : "write";
     if (copyMethods.has(method)) return "copy";
     if (ownMethods.has(method)) return "own";
@@ -87,6 +95,11 @@ export class ForwardRules {
   /** Returns the method that a request calls, over RPC or REST. */
   methodOf(verb: string, path: string): DescMethod | undefined {
     return this.#methods.get(path) ?? this.table.match(path)?.verbs.get(verb)?.route.method;
+  }
+
+  /** Reports whether a request comes from an Amazon SQS client, which can use any path that is not a method's. */
+  isSqs({ verb, path, header }: Pick<IncomingRequest, "verb" | "path" | "header">): boolean {
+    return sqsActionOf(verb, header) !== undefined && this.methodFor(verb, path) === undefined;
   }
 
   isRpc(path: string): boolean {

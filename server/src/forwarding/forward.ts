@@ -1,7 +1,6 @@
 // Decides, for one shard, whether this node serves a request or forwards it to the leader. The leader authenticates and
 // validates a forwarded request against its own state. The forwarding node looks at the credential for only two
 // purposes: to count the request's memory against the right client, and to decide whether to accept a large body.
-import type { DescMethod } from "@bufbuild/protobuf";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { findVerb, sleep, sleepOrAbort } from "@corvo/protocol";
 import {
@@ -64,6 +63,15 @@ export const staleCopyHeader = "corvo-stale-copy";
 const newKeyMs = 1_000;
 const anonymousCaller = { anonymous: true };
 
+/** Finds the caller of one request, as far as this node knows the credentials. */
+type Identify = () => Principal | RpcError | Promise<Principal | RpcError>;
+
+interface Shared extends Pick<Guard, "authenticate" | "claimedBy"> {
+  budget: Budget;
+  onError: OnError;
+  count: CountForwarded;
+}
+
 /**
  * Routes the requests of one shard. The HTTP listener first calls `isHere`, a synchronous check for whether this node
  * can serve a request right away. If not, the listener awaits `decide`. If `decide` resolves to false, the listener
@@ -82,7 +90,7 @@ export class Forwarding implements Placement {
   constructor(
     private readonly cluster: Cluster,
     private readonly rules: ForwardRules,
-    private readonly shared: Pick<Guard, "authenticate"> & { budget: Budget; onError: OnError; count: CountForwarded },
+    private readonly shared: Shared,
   ) {
     this.#rounds = new ReadRounds(cluster.clock, () => cluster.confirm(readWaitMs));
     this.#lease = new SharedPoll(
@@ -194,18 +202,23 @@ export class Forwarding implements Placement {
     const request = { verb: req.method ?? "", path, header: req.headers };
     const isRpc = rules.isRpc(path);
     const method = rules.methodOf(request.verb, path);
-    const known = method !== undefined && cluster.isRecent ? this.#recognize(req, method) : undefined;
+    const isSqs = method === undefined && rules.isSqs(request);
+    const identify: Identify = () =>
+      method === undefined
+        ? this.shared.claimedBy(headerOf(req), peerOf(req))
+        : this.shared.authenticate(headerOf(req), methodPath(method), peerOf(req));
+    const known = (isSqs || method !== undefined) && cluster.isRecent ? this.#recognize(req, identify) : undefined;
     known?.catch((cause) => onError(cause, "forward"));
     const done =
-      method !== undefined && isOneCall(method, req.headers)
+      isSqs || (method !== undefined && isOneCall(method, req.headers))
         ? forwardCall(cluster, budget, leaderWaitMs, {
             req,
             res,
             isRpc,
-            admit: (gone) => this.#admit(req, method, gone, known),
+            admit: (gone) => this.#admit(identify, gone, known),
             retryable: (body) => rules.retryable(request, body),
             count,
-            namesLeader: !belongsToServer(method),
+            namesLeader: method !== undefined && !belongsToServer(method),
             reroute,
             endsAtShutdown: method === JobService.method.awaitJobs ? this.#waits : undefined,
           })
@@ -221,8 +234,8 @@ export class Forwarding implements Placement {
    * take a minute to respond. Until the caller is known, the connection counts as anonymous, and this node could close
    * it to make room for other connections.
    */
-  async #recognize(req: NodeRequest, method: DescMethod): Promise<Principal | RpcError> {
-    const asked = this.shared.authenticate(headerOf(req), methodPath(method), peerOf(req));
+  async #recognize(req: NodeRequest, identify: Identify): Promise<Principal | RpcError> {
+    const asked = identify();
     const caller = asked instanceof Promise ? await asked : asked;
     noteCaller(req, caller instanceof RpcError ? anonymousCaller : caller);
     return caller;
@@ -235,17 +248,15 @@ export class Forwarding implements Placement {
    * counted twice for rate limits.
    */
   async #admit(
-    req: NodeRequest,
-    method: DescMethod,
+    identify: Identify,
     gone: AbortSignal,
     known: Promise<Principal | RpcError> | undefined,
   ): Promise<Principal | undefined> {
-    const ask = () => this.shared.authenticate(headerOf(req), methodPath(method), peerOf(req));
-    let caller = await (known ?? ask());
+    let caller = await (known ?? identify());
     if (caller instanceof RpcError && !this.cluster.isRecent) return undefined;
     if (caller instanceof RpcError && caller.reason !== "RATE_LIMITED") {
       await sleepOrAbort(this.cluster.clock, newKeyMs, gone);
-      caller = await ask();
+      caller = await identify();
     }
     if (caller instanceof RpcError) throw caller;
     if (caller.anonymous)

@@ -109,7 +109,13 @@ export class ShardPlacement implements Placement {
   private knownCaller(request: RequestHead, method: DescMethod | undefined): Principal | undefined {
     const { guard, codeq } = this.server;
     const [header, path] = [headerOf({ headers: request.header }), pathOf(request, method)];
+    if (this.rules.isSqs(request)) return this.claimedCaller(request);
     return codeq.needsToken(header, path) ? undefined : guard.peekNow(header, path, request.peer);
+  }
+
+  private claimedCaller({ header, peer }: RequestHead): Principal | undefined {
+    const who = this.server.guard.claimedBy(headerOf({ headers: header }), peer);
+    return who instanceof RpcError ? undefined : who;
   }
 
   /**
@@ -123,7 +129,10 @@ export class ShardPlacement implements Placement {
   ): Promise<Principal | RpcError | "rejected" | undefined> {
     const { guard, codeq, namespaces, shards } = this.server;
     const [header, path] = [headerOf({ headers: request.header }), pathOf(request, method)];
-    const peek = () => (codeq.needsToken(header, path) ? codeq : guard).peek(header, path, request.peer);
+    const peek = () =>
+      this.rules.isSqs(request)
+        ? this.claimedCaller(request)
+        : (codeq.needsToken(header, path) ? codeq : guard).peek(header, path, request.peer);
     const placementKey = () =>
       `${shards[0].replica.engine.authVersion} ${namespaces.shardOf(header("x-corvo-namespace") ?? "")}`;
     const before = placementKey();

@@ -18,7 +18,7 @@ export interface SqsCall {
   readonly baseUrl: string;
   /** The region in the request's signature, for ARNs. It is `us-east-1` if the request has no signature. */
   readonly region: string;
-  /** Aborts when the client disconnects or loses access. `Call.onAbort` does the same at a lower cost. */
+  /** Aborts when the client disconnects. `Call.onAbort` does the same at a lower cost. */
   readonly signal: AbortSignal;
   /**
    * Returns a call of a Corvo method by this caller, for functions such as `readsOf`, `submit` and `executeOwn`. Throws
@@ -26,6 +26,8 @@ export interface SqsCall {
    * If the method is audited, the action gets an audit record about `queue`.
    */
   as(method: DescMethod, about?: { items?: number; queue?: string }): Call;
+  /** Reports whether the caller may use a method. This neither logs a denial nor counts against the rate limit. */
+  may(method: DescMethod): boolean;
   /** Runs a Corvo method as if the caller had sent it, with its authorization, rate limit, validation and audit. */
   invoke<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,

@@ -1608,6 +1608,117 @@ func (x *ListKeyRolesResponse) GetLogIndex() uint64 {
 	return 0
 }
 
+// The parameters of `IssueSqsCredentials`.
+type IssueSqsCredentialsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The hash that identifies the API key.
+	KeyHash string `protobuf:"bytes,1,opt,name=key_hash,json=keyHash,proto3" json:"key_hash,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IssueSqsCredentialsRequest) Reset() {
+	*x = IssueSqsCredentialsRequest{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IssueSqsCredentialsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IssueSqsCredentialsRequest) ProtoMessage() {}
+
+func (x *IssueSqsCredentialsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IssueSqsCredentialsRequest.ProtoReflect.Descriptor instead.
+func (*IssueSqsCredentialsRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *IssueSqsCredentialsRequest) GetKeyHash() string {
+	if x != nil {
+		return x.KeyHash
+	}
+	return ""
+}
+
+func (x *IssueSqsCredentialsRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// The credentials with which a client of Amazon SQS uses an API key.
+type IssueSqsCredentialsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The value for the client's `AWS_ACCESS_KEY_ID`.
+	AccessKeyId string `protobuf:"bytes,1,opt,name=access_key_id,json=accessKeyId,proto3" json:"access_key_id,omitempty"`
+	// The value for the client's `AWS_SECRET_ACCESS_KEY`.
+	SecretAccessKey string `protobuf:"bytes,2,opt,name=secret_access_key,json=secretAccessKey,proto3" json:"secret_access_key,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *IssueSqsCredentialsResponse) Reset() {
+	*x = IssueSqsCredentialsResponse{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IssueSqsCredentialsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IssueSqsCredentialsResponse) ProtoMessage() {}
+
+func (x *IssueSqsCredentialsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IssueSqsCredentialsResponse.ProtoReflect.Descriptor instead.
+func (*IssueSqsCredentialsResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *IssueSqsCredentialsResponse) GetAccessKeyId() string {
+	if x != nil {
+		return x.AccessKeyId
+	}
+	return ""
+}
+
+func (x *IssueSqsCredentialsResponse) GetSecretAccessKey() string {
+	if x != nil {
+		return x.SecretAccessKey
+	}
+	return ""
+}
+
 // The parameters of `AssignRole`.
 type AssignRoleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1627,7 +1738,7 @@ type AssignRoleRequest struct {
 
 func (x *AssignRoleRequest) Reset() {
 	*x = AssignRoleRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[22]
+	mi := &file_corvo_v1_auth_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1639,7 +1750,7 @@ func (x *AssignRoleRequest) String() string {
 func (*AssignRoleRequest) ProtoMessage() {}
 
 func (x *AssignRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[22]
+	mi := &file_corvo_v1_auth_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1652,7 +1763,7 @@ func (x *AssignRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignRoleRequest.ProtoReflect.Descriptor instead.
 func (*AssignRoleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AssignRoleRequest) GetKeyHash() string {
@@ -1694,7 +1805,7 @@ type AssignRoleResponse struct {
 
 func (x *AssignRoleResponse) Reset() {
 	*x = AssignRoleResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[23]
+	mi := &file_corvo_v1_auth_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1706,7 +1817,7 @@ func (x *AssignRoleResponse) String() string {
 func (*AssignRoleResponse) ProtoMessage() {}
 
 func (x *AssignRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[23]
+	mi := &file_corvo_v1_auth_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1719,7 +1830,7 @@ func (x *AssignRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignRoleResponse.ProtoReflect.Descriptor instead.
 func (*AssignRoleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AssignRoleResponse) GetStatus() string {
@@ -1748,7 +1859,7 @@ type UnassignRoleRequest struct {
 
 func (x *UnassignRoleRequest) Reset() {
 	*x = UnassignRoleRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[24]
+	mi := &file_corvo_v1_auth_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1760,7 +1871,7 @@ func (x *UnassignRoleRequest) String() string {
 func (*UnassignRoleRequest) ProtoMessage() {}
 
 func (x *UnassignRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[24]
+	mi := &file_corvo_v1_auth_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1773,7 +1884,7 @@ func (x *UnassignRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnassignRoleRequest.ProtoReflect.Descriptor instead.
 func (*UnassignRoleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{24}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UnassignRoleRequest) GetKeyHash() string {
@@ -1815,7 +1926,7 @@ type UnassignRoleResponse struct {
 
 func (x *UnassignRoleResponse) Reset() {
 	*x = UnassignRoleResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[25]
+	mi := &file_corvo_v1_auth_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1827,7 +1938,7 @@ func (x *UnassignRoleResponse) String() string {
 func (*UnassignRoleResponse) ProtoMessage() {}
 
 func (x *UnassignRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[25]
+	mi := &file_corvo_v1_auth_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1840,7 +1951,7 @@ func (x *UnassignRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnassignRoleResponse.ProtoReflect.Descriptor instead.
 func (*UnassignRoleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{25}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *UnassignRoleResponse) GetStatus() string {
@@ -1863,7 +1974,7 @@ type GetSsoSettingsRequest struct {
 
 func (x *GetSsoSettingsRequest) Reset() {
 	*x = GetSsoSettingsRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[26]
+	mi := &file_corvo_v1_auth_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1875,7 +1986,7 @@ func (x *GetSsoSettingsRequest) String() string {
 func (*GetSsoSettingsRequest) ProtoMessage() {}
 
 func (x *GetSsoSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[26]
+	mi := &file_corvo_v1_auth_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1888,7 +1999,7 @@ func (x *GetSsoSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSsoSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSsoSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{26}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetSsoSettingsRequest) GetMinIndex() uint64 {
@@ -1926,7 +2037,7 @@ type GetSsoSettingsResponse struct {
 
 func (x *GetSsoSettingsResponse) Reset() {
 	*x = GetSsoSettingsResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[27]
+	mi := &file_corvo_v1_auth_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1938,7 +2049,7 @@ func (x *GetSsoSettingsResponse) String() string {
 func (*GetSsoSettingsResponse) ProtoMessage() {}
 
 func (x *GetSsoSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[27]
+	mi := &file_corvo_v1_auth_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1951,7 +2062,7 @@ func (x *GetSsoSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSsoSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSsoSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{27}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GetSsoSettingsResponse) GetProvider() string {
@@ -2040,7 +2151,7 @@ type SetSsoSettingsRequest struct {
 
 func (x *SetSsoSettingsRequest) Reset() {
 	*x = SetSsoSettingsRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[28]
+	mi := &file_corvo_v1_auth_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2163,7 @@ func (x *SetSsoSettingsRequest) String() string {
 func (*SetSsoSettingsRequest) ProtoMessage() {}
 
 func (x *SetSsoSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[28]
+	mi := &file_corvo_v1_auth_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2176,7 @@ func (x *SetSsoSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSsoSettingsRequest.ProtoReflect.Descriptor instead.
 func (*SetSsoSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{28}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SetSsoSettingsRequest) GetProvider() string {
@@ -2135,7 +2246,7 @@ type SetSsoSettingsResponse struct {
 
 func (x *SetSsoSettingsResponse) Reset() {
 	*x = SetSsoSettingsResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[29]
+	mi := &file_corvo_v1_auth_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2147,7 +2258,7 @@ func (x *SetSsoSettingsResponse) String() string {
 func (*SetSsoSettingsResponse) ProtoMessage() {}
 
 func (x *SetSsoSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[29]
+	mi := &file_corvo_v1_auth_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2160,7 +2271,7 @@ func (x *SetSsoSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSsoSettingsResponse.ProtoReflect.Descriptor instead.
 func (*SetSsoSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{29}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SetSsoSettingsResponse) GetStatus() string {
@@ -2204,7 +2315,7 @@ type ListAuditLogsRequest struct {
 
 func (x *ListAuditLogsRequest) Reset() {
 	*x = ListAuditLogsRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[30]
+	mi := &file_corvo_v1_auth_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2216,7 +2327,7 @@ func (x *ListAuditLogsRequest) String() string {
 func (*ListAuditLogsRequest) ProtoMessage() {}
 
 func (x *ListAuditLogsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[30]
+	mi := &file_corvo_v1_auth_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2229,7 +2340,7 @@ func (x *ListAuditLogsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditLogsRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditLogsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{30}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListAuditLogsRequest) GetLimit() int32 {
@@ -2328,7 +2439,7 @@ type ListAuditLogsResponse struct {
 
 func (x *ListAuditLogsResponse) Reset() {
 	*x = ListAuditLogsResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[31]
+	mi := &file_corvo_v1_auth_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2340,7 +2451,7 @@ func (x *ListAuditLogsResponse) String() string {
 func (*ListAuditLogsResponse) ProtoMessage() {}
 
 func (x *ListAuditLogsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[31]
+	mi := &file_corvo_v1_auth_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2353,7 +2464,7 @@ func (x *ListAuditLogsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditLogsResponse.ProtoReflect.Descriptor instead.
 func (*ListAuditLogsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{31}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListAuditLogsResponse) GetAuditLogs() []*AuditLog {
@@ -2442,7 +2553,7 @@ type AuditLog struct {
 
 func (x *AuditLog) Reset() {
 	*x = AuditLog{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[32]
+	mi := &file_corvo_v1_auth_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2454,7 +2565,7 @@ func (x *AuditLog) String() string {
 func (*AuditLog) ProtoMessage() {}
 
 func (x *AuditLog) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[32]
+	mi := &file_corvo_v1_auth_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2467,7 +2578,7 @@ func (x *AuditLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditLog.ProtoReflect.Descriptor instead.
 func (*AuditLog) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{32}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AuditLog) GetId() int64 {
@@ -2613,7 +2724,7 @@ type AuditChange struct {
 
 func (x *AuditChange) Reset() {
 	*x = AuditChange{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[33]
+	mi := &file_corvo_v1_auth_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2625,7 +2736,7 @@ func (x *AuditChange) String() string {
 func (*AuditChange) ProtoMessage() {}
 
 func (x *AuditChange) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[33]
+	mi := &file_corvo_v1_auth_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2638,7 +2749,7 @@ func (x *AuditChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditChange.ProtoReflect.Descriptor instead.
 func (*AuditChange) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{33}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AuditChange) GetField() string {
@@ -2682,7 +2793,7 @@ type AuditMetadata struct {
 
 func (x *AuditMetadata) Reset() {
 	*x = AuditMetadata{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[34]
+	mi := &file_corvo_v1_auth_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2694,7 +2805,7 @@ func (x *AuditMetadata) String() string {
 func (*AuditMetadata) ProtoMessage() {}
 
 func (x *AuditMetadata) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[34]
+	mi := &file_corvo_v1_auth_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2707,7 +2818,7 @@ func (x *AuditMetadata) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditMetadata.ProtoReflect.Descriptor instead.
 func (*AuditMetadata) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{34}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AuditMetadata) GetDurationMs() int64 {
@@ -2735,7 +2846,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[35]
+	mi := &file_corvo_v1_auth_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2747,7 +2858,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[35]
+	mi := &file_corvo_v1_auth_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2760,7 +2871,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{35}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SignInRequest) GetKey() string {
@@ -2783,7 +2894,7 @@ type SignInResponse struct {
 
 func (x *SignInResponse) Reset() {
 	*x = SignInResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[36]
+	mi := &file_corvo_v1_auth_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2795,7 +2906,7 @@ func (x *SignInResponse) String() string {
 func (*SignInResponse) ProtoMessage() {}
 
 func (x *SignInResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[36]
+	mi := &file_corvo_v1_auth_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2808,7 +2919,7 @@ func (x *SignInResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInResponse.ProtoReflect.Descriptor instead.
 func (*SignInResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{36}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SignInResponse) GetPrincipal() string {
@@ -2834,7 +2945,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[37]
+	mi := &file_corvo_v1_auth_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2846,7 +2957,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[37]
+	mi := &file_corvo_v1_auth_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2859,7 +2970,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{37}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{39}
 }
 
 // The result of `SignOut`.
@@ -2873,7 +2984,7 @@ type SignOutResponse struct {
 
 func (x *SignOutResponse) Reset() {
 	*x = SignOutResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[38]
+	mi := &file_corvo_v1_auth_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2885,7 +2996,7 @@ func (x *SignOutResponse) String() string {
 func (*SignOutResponse) ProtoMessage() {}
 
 func (x *SignOutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[38]
+	mi := &file_corvo_v1_auth_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2898,7 +3009,7 @@ func (x *SignOutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutResponse.ProtoReflect.Descriptor instead.
 func (*SignOutResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{38}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SignOutResponse) GetStatus() string {
@@ -2921,7 +3032,7 @@ type GetIdentityProviderRequest struct {
 
 func (x *GetIdentityProviderRequest) Reset() {
 	*x = GetIdentityProviderRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[39]
+	mi := &file_corvo_v1_auth_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2933,7 +3044,7 @@ func (x *GetIdentityProviderRequest) String() string {
 func (*GetIdentityProviderRequest) ProtoMessage() {}
 
 func (x *GetIdentityProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[39]
+	mi := &file_corvo_v1_auth_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2946,7 +3057,7 @@ func (x *GetIdentityProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetIdentityProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetIdentityProviderRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{39}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GetIdentityProviderRequest) GetMinIndex() uint64 {
@@ -2976,7 +3087,7 @@ type GetIdentityProviderResponse struct {
 
 func (x *GetIdentityProviderResponse) Reset() {
 	*x = GetIdentityProviderResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[40]
+	mi := &file_corvo_v1_auth_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2988,7 +3099,7 @@ func (x *GetIdentityProviderResponse) String() string {
 func (*GetIdentityProviderResponse) ProtoMessage() {}
 
 func (x *GetIdentityProviderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[40]
+	mi := &file_corvo_v1_auth_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3001,7 +3112,7 @@ func (x *GetIdentityProviderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetIdentityProviderResponse.ProtoReflect.Descriptor instead.
 func (*GetIdentityProviderResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{40}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *GetIdentityProviderResponse) GetIssuerUrl() string {
@@ -3051,7 +3162,7 @@ type BeginProviderSignInRequest struct {
 
 func (x *BeginProviderSignInRequest) Reset() {
 	*x = BeginProviderSignInRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[41]
+	mi := &file_corvo_v1_auth_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3063,7 +3174,7 @@ func (x *BeginProviderSignInRequest) String() string {
 func (*BeginProviderSignInRequest) ProtoMessage() {}
 
 func (x *BeginProviderSignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[41]
+	mi := &file_corvo_v1_auth_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3076,7 +3187,7 @@ func (x *BeginProviderSignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginProviderSignInRequest.ProtoReflect.Descriptor instead.
 func (*BeginProviderSignInRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{41}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *BeginProviderSignInRequest) GetPageUrl() string {
@@ -3097,7 +3208,7 @@ type BeginProviderSignInResponse struct {
 
 func (x *BeginProviderSignInResponse) Reset() {
 	*x = BeginProviderSignInResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[42]
+	mi := &file_corvo_v1_auth_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3109,7 +3220,7 @@ func (x *BeginProviderSignInResponse) String() string {
 func (*BeginProviderSignInResponse) ProtoMessage() {}
 
 func (x *BeginProviderSignInResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[42]
+	mi := &file_corvo_v1_auth_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3122,7 +3233,7 @@ func (x *BeginProviderSignInResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginProviderSignInResponse.ProtoReflect.Descriptor instead.
 func (*BeginProviderSignInResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{42}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *BeginProviderSignInResponse) GetProviderUrl() string {
@@ -3143,7 +3254,7 @@ type FinishProviderSignInRequest struct {
 
 func (x *FinishProviderSignInRequest) Reset() {
 	*x = FinishProviderSignInRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[43]
+	mi := &file_corvo_v1_auth_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3155,7 +3266,7 @@ func (x *FinishProviderSignInRequest) String() string {
 func (*FinishProviderSignInRequest) ProtoMessage() {}
 
 func (x *FinishProviderSignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[43]
+	mi := &file_corvo_v1_auth_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3168,7 +3279,7 @@ func (x *FinishProviderSignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishProviderSignInRequest.ProtoReflect.Descriptor instead.
 func (*FinishProviderSignInRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{43}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *FinishProviderSignInRequest) GetPageUrl() string {
@@ -3191,7 +3302,7 @@ type FinishProviderSignInResponse struct {
 
 func (x *FinishProviderSignInResponse) Reset() {
 	*x = FinishProviderSignInResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[44]
+	mi := &file_corvo_v1_auth_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3203,7 +3314,7 @@ func (x *FinishProviderSignInResponse) String() string {
 func (*FinishProviderSignInResponse) ProtoMessage() {}
 
 func (x *FinishProviderSignInResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[44]
+	mi := &file_corvo_v1_auth_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3216,7 +3327,7 @@ func (x *FinishProviderSignInResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishProviderSignInResponse.ProtoReflect.Descriptor instead.
 func (*FinishProviderSignInResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{44}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *FinishProviderSignInResponse) GetPrincipal() string {
@@ -3367,7 +3478,13 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x14ListKeyRolesResponse\x12!\n" +
 	"\bkey_hash\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\akeyHash\x12\x1c\n" +
 	"\x05roles\x18\x02 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05roles\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xad\x01\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"h\n" +
+	"\x1aIssueSqsCredentialsRequest\x12$\n" +
+	"\bkey_hash\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\akeyHash\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"}\n" +
+	"\x1bIssueSqsCredentialsResponse\x12*\n" +
+	"\raccess_key_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\vaccessKeyId\x122\n" +
+	"\x11secret_access_key\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x0fsecretAccessKey\"\xad\x01\n" +
 	"\x11AssignRoleRequest\x12$\n" +
 	"\bkey_hash\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\akeyHash\x12\x1c\n" +
 	"\x04role\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04X\x01`@R\x04role\x12&\n" +
@@ -3491,7 +3608,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x1cFinishProviderSignInResponse\x12$\n" +
 	"\tprincipal\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tprincipal\x129\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt2\xe5\x16\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt2\xab\x18\n" +
 	"\vAuthService\x12\x84\x01\n" +
 	"\rGetAuthStatus\x12\x1e.corvo.v1.GetAuthStatusRequest\x1a\x1f.corvo.v1.GetAuthStatusResponse\"2\xa2\xb5\x18\x10\n" +
 	"\x04auth\x12\x04read\x18\x03 \x01\x82\xd3\xe4\x93\x02\x15\x12\x13/api/v1/auth/status\x90\x02\x01\x12o\n" +
@@ -3505,7 +3622,10 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x04auth\x12\x05write\x18\a \x04\x82\xd3\xe4\x93\x02\x16:\x01*\"\x11/api/v1/auth/keys\x12\x99\x01\n" +
 	"\fDeleteApiKey\x12\x1d.corvo.v1.DeleteApiKeyRequest\x1a\x1e.corvo.v1.DeleteApiKeyResponse\"J\x92\xb5\x18\x0e2\n" +
 	"AUTH_ERRORH\x01\xa2\xb5\x18\x12\n" +
-	"\x04auth\x12\x06delete\x18\a \x04\xaa\xb5\x18\x02\b4\x82\xd3\xe4\x93\x02\x16:\x01**\x11/api/v1/auth/keys\x12\x90\x01\n" +
+	"\x04auth\x12\x06delete\x18\a \x04\xaa\xb5\x18\x02\b4\x82\xd3\xe4\x93\x02\x16:\x01**\x11/api/v1/auth/keys\x12\xc3\x01\n" +
+	"\x13IssueSqsCredentials\x12$.corvo.v1.IssueSqsCredentialsRequest\x1a%.corvo.v1.IssueSqsCredentialsResponse\"_\x92\xb5\x18\f2\n" +
+	"AUTH_ERROR\xa2\xb5\x18\x11\n" +
+	"\x04auth\x12\x05write\x18\a \x04\x82\xd3\xe4\x93\x021:\x01*\",/api/v1/auth/keys/{key_hash}/sqs-credentials\x90\x02\x02\x12\x90\x01\n" +
 	"\tListRoles\x12\x1a.corvo.v1.ListRolesRequest\x1a\x1b.corvo.v1.ListRolesResponse\"J\x92\xb5\x18\x0e2\n" +
 	"AUTH_ERRORH\x01\xa2\xb5\x18\x10\n" +
 	"\x04auth\x12\x04read\x18\x03 \x01\x82\xd3\xe4\x93\x02\x1bb\x05roles\x12\x12/api/v1/auth/roles\x90\x02\x01\x12\x8d\x01\n" +
@@ -3562,7 +3682,7 @@ func file_corvo_v1_auth_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_auth_proto_rawDescData
 }
 
-var file_corvo_v1_auth_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_corvo_v1_auth_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_corvo_v1_auth_proto_goTypes = []any{
 	(*GetAuthStatusRequest)(nil),         // 0: corvo.v1.GetAuthStatusRequest
 	(*GetAuthStatusResponse)(nil),        // 1: corvo.v1.GetAuthStatusResponse
@@ -3586,89 +3706,93 @@ var file_corvo_v1_auth_proto_goTypes = []any{
 	(*DeleteRoleResponse)(nil),           // 19: corvo.v1.DeleteRoleResponse
 	(*ListKeyRolesRequest)(nil),          // 20: corvo.v1.ListKeyRolesRequest
 	(*ListKeyRolesResponse)(nil),         // 21: corvo.v1.ListKeyRolesResponse
-	(*AssignRoleRequest)(nil),            // 22: corvo.v1.AssignRoleRequest
-	(*AssignRoleResponse)(nil),           // 23: corvo.v1.AssignRoleResponse
-	(*UnassignRoleRequest)(nil),          // 24: corvo.v1.UnassignRoleRequest
-	(*UnassignRoleResponse)(nil),         // 25: corvo.v1.UnassignRoleResponse
-	(*GetSsoSettingsRequest)(nil),        // 26: corvo.v1.GetSsoSettingsRequest
-	(*GetSsoSettingsResponse)(nil),       // 27: corvo.v1.GetSsoSettingsResponse
-	(*SetSsoSettingsRequest)(nil),        // 28: corvo.v1.SetSsoSettingsRequest
-	(*SetSsoSettingsResponse)(nil),       // 29: corvo.v1.SetSsoSettingsResponse
-	(*ListAuditLogsRequest)(nil),         // 30: corvo.v1.ListAuditLogsRequest
-	(*ListAuditLogsResponse)(nil),        // 31: corvo.v1.ListAuditLogsResponse
-	(*AuditLog)(nil),                     // 32: corvo.v1.AuditLog
-	(*AuditChange)(nil),                  // 33: corvo.v1.AuditChange
-	(*AuditMetadata)(nil),                // 34: corvo.v1.AuditMetadata
-	(*SignInRequest)(nil),                // 35: corvo.v1.SignInRequest
-	(*SignInResponse)(nil),               // 36: corvo.v1.SignInResponse
-	(*SignOutRequest)(nil),               // 37: corvo.v1.SignOutRequest
-	(*SignOutResponse)(nil),              // 38: corvo.v1.SignOutResponse
-	(*GetIdentityProviderRequest)(nil),   // 39: corvo.v1.GetIdentityProviderRequest
-	(*GetIdentityProviderResponse)(nil),  // 40: corvo.v1.GetIdentityProviderResponse
-	(*BeginProviderSignInRequest)(nil),   // 41: corvo.v1.BeginProviderSignInRequest
-	(*BeginProviderSignInResponse)(nil),  // 42: corvo.v1.BeginProviderSignInResponse
-	(*FinishProviderSignInRequest)(nil),  // 43: corvo.v1.FinishProviderSignInRequest
-	(*FinishProviderSignInResponse)(nil), // 44: corvo.v1.FinishProviderSignInResponse
-	(*timestamppb.Timestamp)(nil),        // 45: google.protobuf.Timestamp
+	(*IssueSqsCredentialsRequest)(nil),   // 22: corvo.v1.IssueSqsCredentialsRequest
+	(*IssueSqsCredentialsResponse)(nil),  // 23: corvo.v1.IssueSqsCredentialsResponse
+	(*AssignRoleRequest)(nil),            // 24: corvo.v1.AssignRoleRequest
+	(*AssignRoleResponse)(nil),           // 25: corvo.v1.AssignRoleResponse
+	(*UnassignRoleRequest)(nil),          // 26: corvo.v1.UnassignRoleRequest
+	(*UnassignRoleResponse)(nil),         // 27: corvo.v1.UnassignRoleResponse
+	(*GetSsoSettingsRequest)(nil),        // 28: corvo.v1.GetSsoSettingsRequest
+	(*GetSsoSettingsResponse)(nil),       // 29: corvo.v1.GetSsoSettingsResponse
+	(*SetSsoSettingsRequest)(nil),        // 30: corvo.v1.SetSsoSettingsRequest
+	(*SetSsoSettingsResponse)(nil),       // 31: corvo.v1.SetSsoSettingsResponse
+	(*ListAuditLogsRequest)(nil),         // 32: corvo.v1.ListAuditLogsRequest
+	(*ListAuditLogsResponse)(nil),        // 33: corvo.v1.ListAuditLogsResponse
+	(*AuditLog)(nil),                     // 34: corvo.v1.AuditLog
+	(*AuditChange)(nil),                  // 35: corvo.v1.AuditChange
+	(*AuditMetadata)(nil),                // 36: corvo.v1.AuditMetadata
+	(*SignInRequest)(nil),                // 37: corvo.v1.SignInRequest
+	(*SignInResponse)(nil),               // 38: corvo.v1.SignInResponse
+	(*SignOutRequest)(nil),               // 39: corvo.v1.SignOutRequest
+	(*SignOutResponse)(nil),              // 40: corvo.v1.SignOutResponse
+	(*GetIdentityProviderRequest)(nil),   // 41: corvo.v1.GetIdentityProviderRequest
+	(*GetIdentityProviderResponse)(nil),  // 42: corvo.v1.GetIdentityProviderResponse
+	(*BeginProviderSignInRequest)(nil),   // 43: corvo.v1.BeginProviderSignInRequest
+	(*BeginProviderSignInResponse)(nil),  // 44: corvo.v1.BeginProviderSignInResponse
+	(*FinishProviderSignInRequest)(nil),  // 45: corvo.v1.FinishProviderSignInRequest
+	(*FinishProviderSignInResponse)(nil), // 46: corvo.v1.FinishProviderSignInResponse
+	(*timestamppb.Timestamp)(nil),        // 47: google.protobuf.Timestamp
 }
 var file_corvo_v1_auth_proto_depIdxs = []int32{
-	45, // 0: corvo.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	47, // 0: corvo.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
 	4,  // 1: corvo.v1.WhoAmIResponse.capabilities:type_name -> corvo.v1.Capability
-	45, // 2: corvo.v1.ApiKey.created_at:type_name -> google.protobuf.Timestamp
-	45, // 3: corvo.v1.ApiKey.last_used_at:type_name -> google.protobuf.Timestamp
-	45, // 4: corvo.v1.ApiKey.expires_at:type_name -> google.protobuf.Timestamp
+	47, // 2: corvo.v1.ApiKey.created_at:type_name -> google.protobuf.Timestamp
+	47, // 3: corvo.v1.ApiKey.last_used_at:type_name -> google.protobuf.Timestamp
+	47, // 4: corvo.v1.ApiKey.expires_at:type_name -> google.protobuf.Timestamp
 	5,  // 5: corvo.v1.ListApiKeysResponse.keys:type_name -> corvo.v1.ApiKey
 	12, // 6: corvo.v1.Role.permissions:type_name -> corvo.v1.Permission
-	45, // 7: corvo.v1.Role.created_at:type_name -> google.protobuf.Timestamp
-	45, // 8: corvo.v1.Role.updated_at:type_name -> google.protobuf.Timestamp
+	47, // 7: corvo.v1.Role.created_at:type_name -> google.protobuf.Timestamp
+	47, // 8: corvo.v1.Role.updated_at:type_name -> google.protobuf.Timestamp
 	13, // 9: corvo.v1.ListRolesResponse.roles:type_name -> corvo.v1.Role
 	12, // 10: corvo.v1.SetRoleRequest.permissions:type_name -> corvo.v1.Permission
-	45, // 11: corvo.v1.GetSsoSettingsResponse.updated_at:type_name -> google.protobuf.Timestamp
-	32, // 12: corvo.v1.ListAuditLogsResponse.audit_logs:type_name -> corvo.v1.AuditLog
-	34, // 13: corvo.v1.AuditLog.metadata:type_name -> corvo.v1.AuditMetadata
-	33, // 14: corvo.v1.AuditLog.changes:type_name -> corvo.v1.AuditChange
-	45, // 15: corvo.v1.SignInResponse.expires_at:type_name -> google.protobuf.Timestamp
-	45, // 16: corvo.v1.FinishProviderSignInResponse.expires_at:type_name -> google.protobuf.Timestamp
+	47, // 11: corvo.v1.GetSsoSettingsResponse.updated_at:type_name -> google.protobuf.Timestamp
+	34, // 12: corvo.v1.ListAuditLogsResponse.audit_logs:type_name -> corvo.v1.AuditLog
+	36, // 13: corvo.v1.AuditLog.metadata:type_name -> corvo.v1.AuditMetadata
+	35, // 14: corvo.v1.AuditLog.changes:type_name -> corvo.v1.AuditChange
+	47, // 15: corvo.v1.SignInResponse.expires_at:type_name -> google.protobuf.Timestamp
+	47, // 16: corvo.v1.FinishProviderSignInResponse.expires_at:type_name -> google.protobuf.Timestamp
 	0,  // 17: corvo.v1.AuthService.GetAuthStatus:input_type -> corvo.v1.GetAuthStatusRequest
 	2,  // 18: corvo.v1.AuthService.WhoAmI:input_type -> corvo.v1.WhoAmIRequest
 	6,  // 19: corvo.v1.AuthService.ListApiKeys:input_type -> corvo.v1.ListApiKeysRequest
 	8,  // 20: corvo.v1.AuthService.SetApiKey:input_type -> corvo.v1.SetApiKeyRequest
 	10, // 21: corvo.v1.AuthService.DeleteApiKey:input_type -> corvo.v1.DeleteApiKeyRequest
-	14, // 22: corvo.v1.AuthService.ListRoles:input_type -> corvo.v1.ListRolesRequest
-	16, // 23: corvo.v1.AuthService.SetRole:input_type -> corvo.v1.SetRoleRequest
-	18, // 24: corvo.v1.AuthService.DeleteRole:input_type -> corvo.v1.DeleteRoleRequest
-	20, // 25: corvo.v1.AuthService.ListKeyRoles:input_type -> corvo.v1.ListKeyRolesRequest
-	22, // 26: corvo.v1.AuthService.AssignRole:input_type -> corvo.v1.AssignRoleRequest
-	24, // 27: corvo.v1.AuthService.UnassignRole:input_type -> corvo.v1.UnassignRoleRequest
-	26, // 28: corvo.v1.AuthService.GetSsoSettings:input_type -> corvo.v1.GetSsoSettingsRequest
-	28, // 29: corvo.v1.AuthService.SetSsoSettings:input_type -> corvo.v1.SetSsoSettingsRequest
-	39, // 30: corvo.v1.AuthService.GetIdentityProvider:input_type -> corvo.v1.GetIdentityProviderRequest
-	41, // 31: corvo.v1.AuthService.BeginProviderSignIn:input_type -> corvo.v1.BeginProviderSignInRequest
-	43, // 32: corvo.v1.AuthService.FinishProviderSignIn:input_type -> corvo.v1.FinishProviderSignInRequest
-	30, // 33: corvo.v1.AuthService.ListAuditLogs:input_type -> corvo.v1.ListAuditLogsRequest
-	35, // 34: corvo.v1.AuthService.SignIn:input_type -> corvo.v1.SignInRequest
-	37, // 35: corvo.v1.AuthService.SignOut:input_type -> corvo.v1.SignOutRequest
-	1,  // 36: corvo.v1.AuthService.GetAuthStatus:output_type -> corvo.v1.GetAuthStatusResponse
-	3,  // 37: corvo.v1.AuthService.WhoAmI:output_type -> corvo.v1.WhoAmIResponse
-	7,  // 38: corvo.v1.AuthService.ListApiKeys:output_type -> corvo.v1.ListApiKeysResponse
-	9,  // 39: corvo.v1.AuthService.SetApiKey:output_type -> corvo.v1.SetApiKeyResponse
-	11, // 40: corvo.v1.AuthService.DeleteApiKey:output_type -> corvo.v1.DeleteApiKeyResponse
-	15, // 41: corvo.v1.AuthService.ListRoles:output_type -> corvo.v1.ListRolesResponse
-	17, // 42: corvo.v1.AuthService.SetRole:output_type -> corvo.v1.SetRoleResponse
-	19, // 43: corvo.v1.AuthService.DeleteRole:output_type -> corvo.v1.DeleteRoleResponse
-	21, // 44: corvo.v1.AuthService.ListKeyRoles:output_type -> corvo.v1.ListKeyRolesResponse
-	23, // 45: corvo.v1.AuthService.AssignRole:output_type -> corvo.v1.AssignRoleResponse
-	25, // 46: corvo.v1.AuthService.UnassignRole:output_type -> corvo.v1.UnassignRoleResponse
-	27, // 47: corvo.v1.AuthService.GetSsoSettings:output_type -> corvo.v1.GetSsoSettingsResponse
-	29, // 48: corvo.v1.AuthService.SetSsoSettings:output_type -> corvo.v1.SetSsoSettingsResponse
-	40, // 49: corvo.v1.AuthService.GetIdentityProvider:output_type -> corvo.v1.GetIdentityProviderResponse
-	42, // 50: corvo.v1.AuthService.BeginProviderSignIn:output_type -> corvo.v1.BeginProviderSignInResponse
-	44, // 51: corvo.v1.AuthService.FinishProviderSignIn:output_type -> corvo.v1.FinishProviderSignInResponse
-	31, // 52: corvo.v1.AuthService.ListAuditLogs:output_type -> corvo.v1.ListAuditLogsResponse
-	36, // 53: corvo.v1.AuthService.SignIn:output_type -> corvo.v1.SignInResponse
-	38, // 54: corvo.v1.AuthService.SignOut:output_type -> corvo.v1.SignOutResponse
-	36, // [36:55] is the sub-list for method output_type
-	17, // [17:36] is the sub-list for method input_type
+	22, // 22: corvo.v1.AuthService.IssueSqsCredentials:input_type -> corvo.v1.IssueSqsCredentialsRequest
+	14, // 23: corvo.v1.AuthService.ListRoles:input_type -> corvo.v1.ListRolesRequest
+	16, // 24: corvo.v1.AuthService.SetRole:input_type -> corvo.v1.SetRoleRequest
+	18, // 25: corvo.v1.AuthService.DeleteRole:input_type -> corvo.v1.DeleteRoleRequest
+	20, // 26: corvo.v1.AuthService.ListKeyRoles:input_type -> corvo.v1.ListKeyRolesRequest
+	24, // 27: corvo.v1.AuthService.AssignRole:input_type -> corvo.v1.AssignRoleRequest
+	26, // 28: corvo.v1.AuthService.UnassignRole:input_type -> corvo.v1.UnassignRoleRequest
+	28, // 29: corvo.v1.AuthService.GetSsoSettings:input_type -> corvo.v1.GetSsoSettingsRequest
+	30, // 30: corvo.v1.AuthService.SetSsoSettings:input_type -> corvo.v1.SetSsoSettingsRequest
+	41, // 31: corvo.v1.AuthService.GetIdentityProvider:input_type -> corvo.v1.GetIdentityProviderRequest
+	43, // 32: corvo.v1.AuthService.BeginProviderSignIn:input_type -> corvo.v1.BeginProviderSignInRequest
+	45, // 33: corvo.v1.AuthService.FinishProviderSignIn:input_type -> corvo.v1.FinishProviderSignInRequest
+	32, // 34: corvo.v1.AuthService.ListAuditLogs:input_type -> corvo.v1.ListAuditLogsRequest
+	37, // 35: corvo.v1.AuthService.SignIn:input_type -> corvo.v1.SignInRequest
+	39, // 36: corvo.v1.AuthService.SignOut:input_type -> corvo.v1.SignOutRequest
+	1,  // 37: corvo.v1.AuthService.GetAuthStatus:output_type -> corvo.v1.GetAuthStatusResponse
+	3,  // 38: corvo.v1.AuthService.WhoAmI:output_type -> corvo.v1.WhoAmIResponse
+	7,  // 39: corvo.v1.AuthService.ListApiKeys:output_type -> corvo.v1.ListApiKeysResponse
+	9,  // 40: corvo.v1.AuthService.SetApiKey:output_type -> corvo.v1.SetApiKeyResponse
+	11, // 41: corvo.v1.AuthService.DeleteApiKey:output_type -> corvo.v1.DeleteApiKeyResponse
+	23, // 42: corvo.v1.AuthService.IssueSqsCredentials:output_type -> corvo.v1.IssueSqsCredentialsResponse
+	15, // 43: corvo.v1.AuthService.ListRoles:output_type -> corvo.v1.ListRolesResponse
+	17, // 44: corvo.v1.AuthService.SetRole:output_type -> corvo.v1.SetRoleResponse
+	19, // 45: corvo.v1.AuthService.DeleteRole:output_type -> corvo.v1.DeleteRoleResponse
+	21, // 46: corvo.v1.AuthService.ListKeyRoles:output_type -> corvo.v1.ListKeyRolesResponse
+	25, // 47: corvo.v1.AuthService.AssignRole:output_type -> corvo.v1.AssignRoleResponse
+	27, // 48: corvo.v1.AuthService.UnassignRole:output_type -> corvo.v1.UnassignRoleResponse
+	29, // 49: corvo.v1.AuthService.GetSsoSettings:output_type -> corvo.v1.GetSsoSettingsResponse
+	31, // 50: corvo.v1.AuthService.SetSsoSettings:output_type -> corvo.v1.SetSsoSettingsResponse
+	42, // 51: corvo.v1.AuthService.GetIdentityProvider:output_type -> corvo.v1.GetIdentityProviderResponse
+	44, // 52: corvo.v1.AuthService.BeginProviderSignIn:output_type -> corvo.v1.BeginProviderSignInResponse
+	46, // 53: corvo.v1.AuthService.FinishProviderSignIn:output_type -> corvo.v1.FinishProviderSignInResponse
+	33, // 54: corvo.v1.AuthService.ListAuditLogs:output_type -> corvo.v1.ListAuditLogsResponse
+	38, // 55: corvo.v1.AuthService.SignIn:output_type -> corvo.v1.SignInResponse
+	40, // 56: corvo.v1.AuthService.SignOut:output_type -> corvo.v1.SignOutResponse
+	37, // [37:57] is the sub-list for method output_type
+	17, // [17:37] is the sub-list for method input_type
 	17, // [17:17] is the sub-list for extension type_name
 	17, // [17:17] is the sub-list for extension extendee
 	0,  // [0:17] is the sub-list for field type_name
@@ -3687,7 +3811,7 @@ func file_corvo_v1_auth_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_auth_proto_rawDesc), len(file_corvo_v1_auth_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   45,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -22,7 +22,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 from pyqwest import Client, SyncClient
 
-from .auth_pb2 import AssignRoleRequest, AssignRoleResponse, BeginProviderSignInRequest, BeginProviderSignInResponse, DESCRIPTOR, DeleteApiKeyRequest, DeleteApiKeyResponse, DeleteRoleRequest, DeleteRoleResponse, FinishProviderSignInRequest, FinishProviderSignInResponse, GetAuthStatusRequest, GetAuthStatusResponse, GetIdentityProviderRequest, GetIdentityProviderResponse, GetSsoSettingsRequest, GetSsoSettingsResponse, ListApiKeysRequest, ListApiKeysResponse, ListAuditLogsRequest, ListAuditLogsResponse, ListKeyRolesRequest, ListKeyRolesResponse, ListRolesRequest, ListRolesResponse, SetApiKeyRequest, SetApiKeyResponse, SetRoleRequest, SetRoleResponse, SetSsoSettingsRequest, SetSsoSettingsResponse, SignInRequest, SignInResponse, SignOutRequest, SignOutResponse, UnassignRoleRequest, UnassignRoleResponse, WhoAmIRequest, WhoAmIResponse
+from .auth_pb2 import AssignRoleRequest, AssignRoleResponse, BeginProviderSignInRequest, BeginProviderSignInResponse, DESCRIPTOR, DeleteApiKeyRequest, DeleteApiKeyResponse, DeleteRoleRequest, DeleteRoleResponse, FinishProviderSignInRequest, FinishProviderSignInResponse, GetAuthStatusRequest, GetAuthStatusResponse, GetIdentityProviderRequest, GetIdentityProviderResponse, GetSsoSettingsRequest, GetSsoSettingsResponse, IssueSqsCredentialsRequest, IssueSqsCredentialsResponse, ListApiKeysRequest, ListApiKeysResponse, ListAuditLogsRequest, ListAuditLogsResponse, ListKeyRolesRequest, ListKeyRolesResponse, ListRolesRequest, ListRolesResponse, SetApiKeyRequest, SetApiKeyResponse, SetRoleRequest, SetRoleResponse, SetSsoSettingsRequest, SetSsoSettingsResponse, SignInRequest, SignInResponse, SignOutRequest, SignOutResponse, UnassignRoleRequest, UnassignRoleResponse, WhoAmIRequest, WhoAmIResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -76,6 +76,14 @@ class AuthService(Protocol):
         """
         Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
         the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def issue_sqs_credentials(self, request: IssueSqsCredentialsRequest, ctx: RequestContext[IssueSqsCredentialsRequest, IssueSqsCredentialsResponse], /) -> IssueSqsCredentialsResponse:
+        """
+        Returns the access key ID and the secret with which a client of Amazon SQS uses an API key. The first request
+        creates them, and later ones return the same. The key's role, namespace, queue scope and expiry apply, and revoking
+        the key revokes them too. You can only get the credentials of a key that has no more access than you.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -265,6 +273,17 @@ class AuthServiceASGIApplication(ConnectASGIApplication[AuthService]):
                     stream_type=StreamType.UNARY,
                 ),
                 function=service.delete_api_key,
+            ),
+            "/corvo.v1.AuthService/IssueSqsCredentials": Endpoint.unary(
+                method=MethodInfo(
+                    name="IssueSqsCredentials",
+                    service_name="corvo.v1.AuthService",
+                    input=IssueSqsCredentialsRequest,
+                    output=IssueSqsCredentialsResponse,
+                    idempotency_level=IdempotencyLevel.IDEMPOTENT,
+                    stream_type=StreamType.UNARY,
+                ),
+                function=service.issue_sqs_credentials,
             ),
             "/corvo.v1.AuthService/ListRoles": Endpoint.unary(
                 method=MethodInfo(
@@ -501,6 +520,14 @@ class AuthServiceClient(ConnectClient, service=AuthService):
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
+            "issue_sqs_credentials": MethodInfo(
+                name="IssueSqsCredentials",
+                service_name="corvo.v1.AuthService",
+                input=IssueSqsCredentialsRequest,
+                output=IssueSqsCredentialsResponse,
+                idempotency_level=IdempotencyLevel.IDEMPOTENT,
+                stream_type=StreamType.UNARY,
+            ),
             "list_roles": MethodInfo(
                 name="ListRoles",
                 service_name="corvo.v1.AuthService",
@@ -680,6 +707,20 @@ class AuthServiceClient(ConnectClient, service=AuthService):
             """
             Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
             the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
+            """
+            ...
+
+        async def issue_sqs_credentials(
+            self,
+            request: IssueSqsCredentialsRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> IssueSqsCredentialsResponse:
+            """
+            Returns the access key ID and the secret with which a client of Amazon SQS uses an API key. The first request
+            creates them, and later ones return the same. The key's role, namespace, queue scope and expiry apply, and revoking
+            the key revokes them too. You can only get the credentials of a key that has no more access than you.
             """
             ...
 
@@ -909,6 +950,14 @@ class AuthServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def issue_sqs_credentials(self, request: IssueSqsCredentialsRequest, ctx: RequestContext[IssueSqsCredentialsRequest, IssueSqsCredentialsResponse], /) -> IssueSqsCredentialsResponse:
+        """
+        Returns the access key ID and the secret with which a client of Amazon SQS uses an API key. The first request
+        creates them, and later ones return the same. The key's role, namespace, queue scope and expiry apply, and revoking
+        the key revokes them too. You can only get the credentials of a key that has no more access than you.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def list_roles(self, request: ListRolesRequest, ctx: RequestContext[ListRolesRequest, ListRolesResponse], /) -> ListRolesResponse:
         """
         Returns the custom roles, sorted by name.
@@ -1089,6 +1138,17 @@ class AuthServiceWSGIApplication(ConnectWSGIApplication[AuthServiceSync]):
                     stream_type=StreamType.UNARY,
                 ),
                 function=service.delete_api_key,
+            ),
+            "/corvo.v1.AuthService/IssueSqsCredentials": EndpointSync.unary(
+                method=MethodInfo(
+                    name="IssueSqsCredentials",
+                    service_name="corvo.v1.AuthService",
+                    input=IssueSqsCredentialsRequest,
+                    output=IssueSqsCredentialsResponse,
+                    idempotency_level=IdempotencyLevel.IDEMPOTENT,
+                    stream_type=StreamType.UNARY,
+                ),
+                function=service.issue_sqs_credentials,
             ),
             "/corvo.v1.AuthService/ListRoles": EndpointSync.unary(
                 method=MethodInfo(
@@ -1325,6 +1385,14 @@ class AuthServiceClientSync(ConnectClientSync, service=AuthServiceSync):
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
+            "issue_sqs_credentials": MethodInfo(
+                name="IssueSqsCredentials",
+                service_name="corvo.v1.AuthService",
+                input=IssueSqsCredentialsRequest,
+                output=IssueSqsCredentialsResponse,
+                idempotency_level=IdempotencyLevel.IDEMPOTENT,
+                stream_type=StreamType.UNARY,
+            ),
             "list_roles": MethodInfo(
                 name="ListRoles",
                 service_name="corvo.v1.AuthService",
@@ -1504,6 +1572,20 @@ class AuthServiceClientSync(ConnectClientSync, service=AuthServiceSync):
             """
             Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
             the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
+            """
+            ...
+
+        def issue_sqs_credentials(
+            self,
+            request: IssueSqsCredentialsRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> IssueSqsCredentialsResponse:
+            """
+            Returns the access key ID and the secret with which a client of Amazon SQS uses an API key. The first request
+            creates them, and later ones return the same. The key's role, namespace, queue scope and expiry apply, and revoking
+            the key revokes them too. You can only get the credentials of a key that has no more access than you.
             """
             ...
 

@@ -261,6 +261,22 @@ class ListKeyRolesResponse(_message.Message):
     log_index: int
     def __init__(self, key_hash: _Optional[str] = ..., roles: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
+class IssueSqsCredentialsRequest(_message.Message):
+    __slots__ = ("key_hash", "validate_only")
+    KEY_HASH_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    key_hash: str
+    validate_only: bool
+    def __init__(self, key_hash: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+
+class IssueSqsCredentialsResponse(_message.Message):
+    __slots__ = ("access_key_id", "secret_access_key")
+    ACCESS_KEY_ID_FIELD_NUMBER: _ClassVar[int]
+    SECRET_ACCESS_KEY_FIELD_NUMBER: _ClassVar[int]
+    access_key_id: str
+    secret_access_key: str
+    def __init__(self, access_key_id: _Optional[str] = ..., secret_access_key: _Optional[str] = ...) -> None: ...
+
 class AssignRoleRequest(_message.Message):
     __slots__ = ("key_hash", "role", "request_id", "validate_only")
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]

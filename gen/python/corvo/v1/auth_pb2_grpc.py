@@ -64,6 +64,11 @@ class AuthServiceStub:
                 request_serializer=corvo_dot_v1_dot_auth__pb2.DeleteApiKeyRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_auth__pb2.DeleteApiKeyResponse.FromString,
                 _registered_method=True)
+        self.IssueSqsCredentials = channel.unary_unary(
+                '/corvo.v1.AuthService/IssueSqsCredentials',
+                request_serializer=corvo_dot_v1_dot_auth__pb2.IssueSqsCredentialsRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_auth__pb2.IssueSqsCredentialsResponse.FromString,
+                _registered_method=True)
         self.ListRoles = channel.unary_unary(
                 '/corvo.v1.AuthService/ListRoles',
                 request_serializer=corvo_dot_v1_dot_auth__pb2.ListRolesRequest.SerializeToString,
@@ -177,6 +182,15 @@ class AuthServiceServicer:
     def DeleteApiKey(self, request, context):
         """Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
         the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def IssueSqsCredentials(self, request, context):
+        """Returns the access key ID and the secret with which a client of Amazon SQS uses an API key. The first request
+        creates them, and later ones return the same. The key's role, namespace, queue scope and expiry apply, and revoking
+        the key revokes them too. You can only get the credentials of a key that has no more access than you.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -319,6 +333,11 @@ def add_AuthServiceServicer_to_server(servicer, server):
                     servicer.DeleteApiKey,
                     request_deserializer=corvo_dot_v1_dot_auth__pb2.DeleteApiKeyRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_auth__pb2.DeleteApiKeyResponse.SerializeToString,
+            ),
+            'IssueSqsCredentials': grpc.unary_unary_rpc_method_handler(
+                    servicer.IssueSqsCredentials,
+                    request_deserializer=corvo_dot_v1_dot_auth__pb2.IssueSqsCredentialsRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_auth__pb2.IssueSqsCredentialsResponse.SerializeToString,
             ),
             'ListRoles': grpc.unary_unary_rpc_method_handler(
                     servicer.ListRoles,
@@ -531,6 +550,33 @@ class AuthService:
             '/corvo.v1.AuthService/DeleteApiKey',
             corvo_dot_v1_dot_auth__pb2.DeleteApiKeyRequest.SerializeToString,
             corvo_dot_v1_dot_auth__pb2.DeleteApiKeyResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def IssueSqsCredentials(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.AuthService/IssueSqsCredentials',
+            corvo_dot_v1_dot_auth__pb2.IssueSqsCredentialsRequest.SerializeToString,
+            corvo_dot_v1_dot_auth__pb2.IssueSqsCredentialsResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -166,6 +166,9 @@ export const methods = {
     {"name":"key_hash","kind":"text","required":true,"help":["The hash of the key to revoke, or the secret key itself."]},
     {"name":"by_name","kind":"text","help":["The key's name, as a safety check if you used that name to look up the hash.","If you set this flag, {key_hash} must contain the key's hash and not its secret.","The request then fails if the key no longer has this name.","It also fails if this flag's value equals the secret of another key that you can see, because you could mean either key."]},
   ]},
+  issueSqsCredentials: {"routes":[{"verb":"POST","path":"/api/v1/auth/keys/{key_hash}/sqs-credentials","hasBody":true}],"hasDryRun":true,"fields":[
+    {"name":"key_hash","kind":"text","required":true,"help":["The hash that identifies the API key."]},
+  ]},
   listRoles: {"routes":[{"verb":"GET","path":"/api/v1/auth/roles","hasBody":false}],"isRead":true,"fields":[
   ]},
   setRole: {"routes":[{"verb":"POST","path":"/api/v1/auth/roles","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[

@@ -192,6 +192,10 @@ export const DeleteApiKeyRequestRules = /*@__PURE__*/ (() => ({
   requestId: { ...noRules, maxLength: 128 },
 }))();
 
+export const IssueSqsCredentialsRequestRules = /*@__PURE__*/ (() => ({
+  keyHash: { ...noRules, required: true, maxLength: 255 },
+}))();
+
 export const SetRoleRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 64, pattern: "[A-Za-z0-9][A-Za-z0-9._-]*", refusal: "Invalid name %: use letters, digits, dots, dashes or underscores, and start with a letter or digit." },
   permissions: { ...noRules, required: true, maxItems: 100 },

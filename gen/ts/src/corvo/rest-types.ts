@@ -42,6 +42,7 @@ export interface Responses {
   listApiKeys: ApiKey[];
   setApiKey: SetApiKeyResponse;
   deleteApiKey: DeleteApiKeyResponse;
+  issueSqsCredentials: IssueSqsCredentialsResponse;
   listRoles: Role[];
   setRole: SetRoleResponse;
   deleteRole: DeleteRoleResponse;
@@ -501,6 +502,11 @@ export interface SetApiKeyResponse {
 
 export interface DeleteApiKeyResponse {
   status: string;
+}
+
+export interface IssueSqsCredentialsResponse {
+  access_key_id: string;
+  secret_access_key: string;
 }
 
 export interface Role {

@@ -195,8 +195,19 @@ const unassignRole = rpcCommand("unassignRole", {
   success: (_, { request }) => `Role ${request.role} removed`,
 });
 
+const sqsCredentials = rpcCommand("issueSqsCredentials", {
+  command: "sqs <key=key_hash>",
+  summary: "print the credentials with which a client of Amazon SQS uses a key",
+  examples: ["corvo key sqs mail-worker"],
+  notes: ["The credentials stay the same for as long as the key exists. To replace them, create a new key."],
+  prepare: requireKey,
+  name: ({ access_key_id: id }) => id,
+  print: ({ access_key_id: id, secret_access_key: secret }, session) =>
+    session.lines([`AWS_ACCESS_KEY_ID=${id}`, `AWS_SECRET_ACCESS_KEY=${secret}`]),
+});
+
 export const keyGroup: CommandGroup = {
   name: "key",
   summary: "manage API keys",
-  subcommands: [listKeys, createKey, revokeKey, keyRoles, assignRole, unassignRole],
+  subcommands: [listKeys, createKey, revokeKey, keyRoles, assignRole, unassignRole, sqsCredentials],
 };

@@ -24,6 +24,7 @@ const phrases: readonly (readonly [rpc: string, route: string, text: string])[] 
   ["ImportJobs", "POST admin/restore", "Restore or import jobs"],
   ["SetApiKey", "POST auth/keys", "Set API key"],
   ["DeleteApiKey", "DELETE auth/keys", "Delete API key"],
+  ["IssueSqsCredentials", "POST auth/keys/*/sqs-credentials", "Get SQS credentials"],
   ["SetRole", "POST auth/roles", "Set role"],
   ["AssignRole", "POST auth/keys/*/roles", "Assign role"],
   ["UnassignRole", "DELETE auth/keys/*/roles/*", "Unassign role"],

@@ -41,9 +41,10 @@ export function readHead(bytes: Buffer): Head | "unfinished" | "unusual" {
   if (known !== undefined) return known;
   const head = parse(text);
   if (head === undefined) return "unusual";
-  if (ids.test(head.url) || head.headers[requestIdHeader] !== undefined) return head;
+  const { url, headers } = head;
+  if (ids.test(url) || headers[requestIdHeader] !== undefined || headers["x-amz-date"] !== undefined) return head;
   if (heads.size >= headsMax) heads.clear();
-  const kept = { ...head, url: ownText(head.url) };
+  const kept = { ...head, url: ownText(url) };
   heads.set(text, kept);
   return kept;
 }
@@ -70,8 +71,8 @@ export class HeadReader {
 }
 
 /**
- * Parsed heads by their text, because clients repeat them byte for byte. Heads with a job ID or request ID differ each
- * time, and are not cached.
+ * Parsed heads by their text, because clients repeat them byte for byte. Heads with a job ID, a request ID or a
+ * signature differ each time, and are not cached.
  */
 const heads = new Map<string, Head>();
 const headsMax = 512;

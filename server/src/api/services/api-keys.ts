@@ -6,6 +6,7 @@ import { ApiKeyCommandSchema, AuthSecretCommandSchema } from "@corvo/gen/corvo/i
 import { AuthService, SetApiKeyRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { limits, nodeRequestIdPrefix, queueScopeFault, Verb } from "@corvo/protocol";
 import { type Call, rejected } from "@corvo/transport";
+import { newAccessKeyId, secretAccessKeyOf } from "../../auth/aws-credentials.js";
 import type { Guard } from "../../auth/guard.js";
 import { generatedKeyPattern, keyHashPattern } from "../../auth/key-directory.js";
 import { assertKeyLeavesAdmin } from "../../auth/last-admin.js";
@@ -111,8 +112,34 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
       disabled: !enabled,
       expiresAtMs: BigInt(expiresAtMs),
       requestId: storedId(request.requestId),
+      accessKeyId: guard.directory.key(keyHash)?.command.accessKeyId,
     });
     return { status: "ok", apiKey: key, keyHash };
+  },
+  async issueSqsCredentials({ keyHash, validateOnly }, context) {
+    const { directory, granting } = deps.guard;
+    const call = callOf(context);
+    const who = principal(call);
+    const key = directory.identityOf(keyHash);
+    if (key === undefined || !sees(who, key)) throw rejected("NOT_FOUND", "api key not found", { field: "key_hash" });
+    // The credentials are as good as the key itself.
+    granting.assertMayGrantRoles(who, [key.role, ...key.roles]);
+    granting.assertMayGrantReach(who, key);
+    if (deps.replica.engine.level < 2)
+      throw rejected(
+        "UNSUPPORTED",
+        "Credentials for SQS become available when the cluster has reached engine level 2.",
+      );
+    if (validateOnly) {
+      call.addHeader("corvo-validate-only", "true");
+      return {};
+    }
+    const accessKeyId = key.accessKeyId || newAccessKeyId();
+    if (key.accessKeyId === "") {
+      const stored = { ...directory.key(keyHash)!.command, accessKeyId, requestId: "" };
+      await submit(deps, call, Verb.SET_API_KEY, ApiKeyCommandSchema, stored);
+    }
+    return { accessKeyId, secretAccessKey: secretAccessKeyOf(directory, keyHash, accessKeyId) };
   },
   async deleteApiKey(request, context) {
     const call = callOf(context);

@@ -42,7 +42,9 @@ type ApiKeyCommand struct {
 	// When it expires, in Unix milliseconds. 0: never.
 	ExpiresAtMs uint64 `protobuf:"varint,7,opt,name=expires_at_ms,json=expiresAtMs,proto3" json:"expires_at_ms,omitempty"`
 	// Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
-	RequestId     string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// The ID under which clients of Amazon SQS use the key. Empty: they cannot use it.
+	AccessKeyId   string `protobuf:"bytes,400,opt,name=access_key_id,json=accessKeyId,proto3" json:"access_key_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -129,6 +131,13 @@ func (x *ApiKeyCommand) GetExpiresAtMs() uint64 {
 func (x *ApiKeyCommand) GetRequestId() string {
 	if x != nil {
 		return x.RequestId
+	}
+	return ""
+}
+
+func (x *ApiKeyCommand) GetAccessKeyId() string {
+	if x != nil {
+		return x.AccessKeyId
 	}
 	return ""
 }
@@ -511,7 +520,7 @@ var File_corvo_internal_v1_auth_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_auth_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/auth.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x82\x02\n" +
+	"\x1ccorvo/internal/v1/auth.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xb0\x02\n" +
 	"\rApiKeyCommand\x12\x19\n" +
 	"\bkey_hash\x18\x01 \x01(\tR\akeyHash\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n" +
@@ -522,7 +531,8 @@ const file_corvo_internal_v1_auth_proto_rawDesc = "" +
 	"\bdisabled\x18\x06 \x01(\bR\bdisabled\x12,\n" +
 	"\rexpires_at_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vexpiresAtMs\x12\x1d\n" +
 	"\n" +
-	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"\xd1\x04\n" +
+	"request_id\x18n \x01(\tR\trequestId\x12,\n" +
+	"\raccess_key_id\x18\x90\x03 \x01(\tB\a\x8a\xb5\x18\x03\xf8\x02\x02R\vaccessKeyId:\x06\x9a\xb5\x18\x02\b\x01\"\xd1\x04\n" +
 	"\n" +
 	"AuditEntry\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n" +

@@ -47,6 +47,9 @@ const (
 	// AuthServiceDeleteApiKeyProcedure is the fully-qualified name of the AuthService's DeleteApiKey
 	// RPC.
 	AuthServiceDeleteApiKeyProcedure = "/corvo.v1.AuthService/DeleteApiKey"
+	// AuthServiceIssueSqsCredentialsProcedure is the fully-qualified name of the AuthService's
+	// IssueSqsCredentials RPC.
+	AuthServiceIssueSqsCredentialsProcedure = "/corvo.v1.AuthService/IssueSqsCredentials"
 	// AuthServiceListRolesProcedure is the fully-qualified name of the AuthService's ListRoles RPC.
 	AuthServiceListRolesProcedure = "/corvo.v1.AuthService/ListRoles"
 	// AuthServiceSetRoleProcedure is the fully-qualified name of the AuthService's SetRole RPC.
@@ -100,6 +103,10 @@ type AuthServiceClient interface {
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
 	// the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
 	DeleteApiKey(context.Context, *connect.Request[v1.DeleteApiKeyRequest]) (*connect.Response[v1.DeleteApiKeyResponse], error)
+	// Returns the access key ID and the secret with which a client of Amazon SQS uses an API key. The first request
+	// creates them, and later ones return the same. The key's role, namespace, queue scope and expiry apply, and revoking
+	// the key revokes them too. You can only get the credentials of a key that has no more access than you.
+	IssueSqsCredentials(context.Context, *connect.Request[v1.IssueSqsCredentialsRequest]) (*connect.Response[v1.IssueSqsCredentialsResponse], error)
 	// Returns the custom roles, sorted by name.
 	ListRoles(context.Context, *connect.Request[v1.ListRolesRequest]) (*connect.Response[v1.ListRolesResponse], error)
 	// Creates a custom role, or replaces the permissions of an existing role.
@@ -184,6 +191,13 @@ func NewAuthServiceClient(httpClient connect.HTTPClient, baseURL string, opts ..
 			httpClient,
 			baseURL+AuthServiceDeleteApiKeyProcedure,
 			connect.WithSchema(authServiceMethods.ByName("DeleteApiKey")),
+			connect.WithClientOptions(opts...),
+		),
+		issueSqsCredentials: connect.NewClient[v1.IssueSqsCredentialsRequest, v1.IssueSqsCredentialsResponse](
+			httpClient,
+			baseURL+AuthServiceIssueSqsCredentialsProcedure,
+			connect.WithSchema(authServiceMethods.ByName("IssueSqsCredentials")),
+			connect.WithIdempotency(connect.IdempotencyIdempotent),
 			connect.WithClientOptions(opts...),
 		),
 		listRoles: connect.NewClient[v1.ListRolesRequest, v1.ListRolesResponse](
@@ -285,6 +299,7 @@ type authServiceClient struct {
 	listApiKeys          *connect.Client[v1.ListApiKeysRequest, v1.ListApiKeysResponse]
 	setApiKey            *connect.Client[v1.SetApiKeyRequest, v1.SetApiKeyResponse]
 	deleteApiKey         *connect.Client[v1.DeleteApiKeyRequest, v1.DeleteApiKeyResponse]
+	issueSqsCredentials  *connect.Client[v1.IssueSqsCredentialsRequest, v1.IssueSqsCredentialsResponse]
 	listRoles            *connect.Client[v1.ListRolesRequest, v1.ListRolesResponse]
 	setRole              *connect.Client[v1.SetRoleRequest, v1.SetRoleResponse]
 	deleteRole           *connect.Client[v1.DeleteRoleRequest, v1.DeleteRoleResponse]
@@ -324,6 +339,11 @@ func (c *authServiceClient) SetApiKey(ctx context.Context, req *connect.Request[
 // DeleteApiKey calls corvo.v1.AuthService.DeleteApiKey.
 func (c *authServiceClient) DeleteApiKey(ctx context.Context, req *connect.Request[v1.DeleteApiKeyRequest]) (*connect.Response[v1.DeleteApiKeyResponse], error) {
 	return c.deleteApiKey.CallUnary(ctx, req)
+}
+
+// IssueSqsCredentials calls corvo.v1.AuthService.IssueSqsCredentials.
+func (c *authServiceClient) IssueSqsCredentials(ctx context.Context, req *connect.Request[v1.IssueSqsCredentialsRequest]) (*connect.Response[v1.IssueSqsCredentialsResponse], error) {
+	return c.issueSqsCredentials.CallUnary(ctx, req)
 }
 
 // ListRoles calls corvo.v1.AuthService.ListRoles.
@@ -411,6 +431,10 @@ type AuthServiceHandler interface {
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
 	// the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
 	DeleteApiKey(context.Context, *connect.Request[v1.DeleteApiKeyRequest]) (*connect.Response[v1.DeleteApiKeyResponse], error)
+	// Returns the access key ID and the secret with which a client of Amazon SQS uses an API key. The first request
+	// creates them, and later ones return the same. The key's role, namespace, queue scope and expiry apply, and revoking
+	// the key revokes them too. You can only get the credentials of a key that has no more access than you.
+	IssueSqsCredentials(context.Context, *connect.Request[v1.IssueSqsCredentialsRequest]) (*connect.Response[v1.IssueSqsCredentialsResponse], error)
 	// Returns the custom roles, sorted by name.
 	ListRoles(context.Context, *connect.Request[v1.ListRolesRequest]) (*connect.Response[v1.ListRolesResponse], error)
 	// Creates a custom role, or replaces the permissions of an existing role.
@@ -491,6 +515,13 @@ func NewAuthServiceHandler(svc AuthServiceHandler, opts ...connect.HandlerOption
 		AuthServiceDeleteApiKeyProcedure,
 		svc.DeleteApiKey,
 		connect.WithSchema(authServiceMethods.ByName("DeleteApiKey")),
+		connect.WithHandlerOptions(opts...),
+	)
+	authServiceIssueSqsCredentialsHandler := connect.NewUnaryHandler(
+		AuthServiceIssueSqsCredentialsProcedure,
+		svc.IssueSqsCredentials,
+		connect.WithSchema(authServiceMethods.ByName("IssueSqsCredentials")),
+		connect.WithIdempotency(connect.IdempotencyIdempotent),
 		connect.WithHandlerOptions(opts...),
 	)
 	authServiceListRolesHandler := connect.NewUnaryHandler(
@@ -594,6 +625,8 @@ func NewAuthServiceHandler(svc AuthServiceHandler, opts ...connect.HandlerOption
 			authServiceSetApiKeyHandler.ServeHTTP(w, r)
 		case AuthServiceDeleteApiKeyProcedure:
 			authServiceDeleteApiKeyHandler.ServeHTTP(w, r)
+		case AuthServiceIssueSqsCredentialsProcedure:
+			authServiceIssueSqsCredentialsHandler.ServeHTTP(w, r)
 		case AuthServiceListRolesProcedure:
 			authServiceListRolesHandler.ServeHTTP(w, r)
 		case AuthServiceSetRoleProcedure:
@@ -649,6 +682,10 @@ func (UnimplementedAuthServiceHandler) SetApiKey(context.Context, *connect.Reque
 
 func (UnimplementedAuthServiceHandler) DeleteApiKey(context.Context, *connect.Request[v1.DeleteApiKeyRequest]) (*connect.Response[v1.DeleteApiKeyResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AuthService.DeleteApiKey is not implemented"))
+}
+
+func (UnimplementedAuthServiceHandler) IssueSqsCredentials(context.Context, *connect.Request[v1.IssueSqsCredentialsRequest]) (*connect.Response[v1.IssueSqsCredentialsResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AuthService.IssueSqsCredentials is not implemented"))
 }
 
 func (UnimplementedAuthServiceHandler) ListRoles(context.Context, *connect.Request[v1.ListRolesRequest]) (*connect.Response[v1.ListRolesResponse], error) {

@@ -28,6 +28,7 @@ const (
 	AuthService_ListApiKeys_FullMethodName          = "/corvo.v1.AuthService/ListApiKeys"
 	AuthService_SetApiKey_FullMethodName            = "/corvo.v1.AuthService/SetApiKey"
 	AuthService_DeleteApiKey_FullMethodName         = "/corvo.v1.AuthService/DeleteApiKey"
+	AuthService_IssueSqsCredentials_FullMethodName  = "/corvo.v1.AuthService/IssueSqsCredentials"
 	AuthService_ListRoles_FullMethodName            = "/corvo.v1.AuthService/ListRoles"
 	AuthService_SetRole_FullMethodName              = "/corvo.v1.AuthService/SetRole"
 	AuthService_DeleteRole_FullMethodName           = "/corvo.v1.AuthService/DeleteRole"
@@ -67,6 +68,10 @@ type AuthServiceClient interface {
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
 	// the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
 	DeleteApiKey(ctx context.Context, in *DeleteApiKeyRequest, opts ...grpc.CallOption) (*DeleteApiKeyResponse, error)
+	// Returns the access key ID and the secret with which a client of Amazon SQS uses an API key. The first request
+	// creates them, and later ones return the same. The key's role, namespace, queue scope and expiry apply, and revoking
+	// the key revokes them too. You can only get the credentials of a key that has no more access than you.
+	IssueSqsCredentials(ctx context.Context, in *IssueSqsCredentialsRequest, opts ...grpc.CallOption) (*IssueSqsCredentialsResponse, error)
 	// Returns the custom roles, sorted by name.
 	ListRoles(ctx context.Context, in *ListRolesRequest, opts ...grpc.CallOption) (*ListRolesResponse, error)
 	// Creates a custom role, or replaces the permissions of an existing role.
@@ -161,6 +166,16 @@ func (c *authServiceClient) DeleteApiKey(ctx context.Context, in *DeleteApiKeyRe
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DeleteApiKeyResponse)
 	err := c.cc.Invoke(ctx, AuthService_DeleteApiKey_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *authServiceClient) IssueSqsCredentials(ctx context.Context, in *IssueSqsCredentialsRequest, opts ...grpc.CallOption) (*IssueSqsCredentialsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(IssueSqsCredentialsResponse)
+	err := c.cc.Invoke(ctx, AuthService_IssueSqsCredentials_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -330,6 +345,10 @@ type AuthServiceServer interface {
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
 	// the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
 	DeleteApiKey(context.Context, *DeleteApiKeyRequest) (*DeleteApiKeyResponse, error)
+	// Returns the access key ID and the secret with which a client of Amazon SQS uses an API key. The first request
+	// creates them, and later ones return the same. The key's role, namespace, queue scope and expiry apply, and revoking
+	// the key revokes them too. You can only get the credentials of a key that has no more access than you.
+	IssueSqsCredentials(context.Context, *IssueSqsCredentialsRequest) (*IssueSqsCredentialsResponse, error)
 	// Returns the custom roles, sorted by name.
 	ListRoles(context.Context, *ListRolesRequest) (*ListRolesResponse, error)
 	// Creates a custom role, or replaces the permissions of an existing role.
@@ -394,6 +413,9 @@ func (UnimplementedAuthServiceServer) SetApiKey(context.Context, *SetApiKeyReque
 }
 func (UnimplementedAuthServiceServer) DeleteApiKey(context.Context, *DeleteApiKeyRequest) (*DeleteApiKeyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteApiKey not implemented")
+}
+func (UnimplementedAuthServiceServer) IssueSqsCredentials(context.Context, *IssueSqsCredentialsRequest) (*IssueSqsCredentialsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method IssueSqsCredentials not implemented")
 }
 func (UnimplementedAuthServiceServer) ListRoles(context.Context, *ListRolesRequest) (*ListRolesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListRoles not implemented")
@@ -544,6 +566,24 @@ func _AuthService_DeleteApiKey_Handler(srv interface{}, ctx context.Context, dec
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AuthServiceServer).DeleteApiKey(ctx, req.(*DeleteApiKeyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AuthService_IssueSqsCredentials_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(IssueSqsCredentialsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AuthServiceServer).IssueSqsCredentials(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AuthService_IssueSqsCredentials_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AuthServiceServer).IssueSqsCredentials(ctx, req.(*IssueSqsCredentialsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -826,6 +866,10 @@ var AuthService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DeleteApiKey",
 			Handler:    _AuthService_DeleteApiKey_Handler,
+		},
+		{
+			MethodName: "IssueSqsCredentials",
+			Handler:    _AuthService_IssueSqsCredentials_Handler,
 		},
 		{
 			MethodName: "ListRoles",

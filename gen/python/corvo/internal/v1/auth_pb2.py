@@ -18,7 +18,7 @@ _sym_db = _symbol_database.Default()
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1c\x63orvo/internal/v1/auth.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\x82\x02\n\rApiKeyCommand\x12\x19\n\x08key_hash\x18\x01 \x01(\tR\x07keyHash\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n\tnamespace\x18\x03 \x01(\tR\tnamespace\x12\x12\n\x04role\x18\x04 \x01(\tR\x04role\x12\x1f\n\x0bqueue_scope\x18\x05 \x01(\tR\nqueueScope\x12\x1a\n\x08\x64isabled\x18\x06 \x01(\x08R\x08\x64isabled\x12,\n\rexpires_at_ms\x18\x07 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0b\x65xpiresAtMs\x12\x1d\n\nrequest_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\x08\x01\"\xd1\x04\n\nAuditEntry\x12\x1c\n\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x12\n\x04role\x18\x03 \x01(\tR\x04role\x12\x16\n\x06method\x18\x04 \x01(\tR\x06method\x12\x12\n\x04path\x18\x05 \x01(\tR\x04path\x12\x1f\n\x0bstatus_code\x18\x06 \x01(\rR\nstatusCode\x12)\n\x0b\x64uration_ms\x18\x07 \x01(\rB\x08\x8a\xb5\x18\x04\x32\x02msR\ndurationMs\x12\x14\n\x05query\x18\x08 \x01(\tR\x05query\x12\x18\n\x07subject\x18\t \x01(\tR\x07subject\x12\x12\n\x04note\x18\n \x01(\tR\x04note\x12\x1a\n\x08\x64\x65\x63ision\x18\x0b \x01(\tR\x08\x64\x65\x63ision\x12\x18\n\x07\x63hanges\x18\x0c \x03(\x0cR\x07\x63hanges\x12\'\n\x0fomitted_changes\x18\r \x01(\rR\x0eomittedChanges\x12!\n\x0csubject_name\x18\x0e \x01(\tR\x0bsubjectName\x12&\n\x0fkey_hash_prefix\x18\x0f \x01(\tR\rkeyHashPrefix\x12\x12\n\x04jobs\x18\x10 \x01(\x0cR\x04jobs\x12\x1b\n\tjob_count\x18\x11 \x01(\rR\x08jobCount\x12\x16\n\x06queues\x18\x12 \x03(\tR\x06queues\x12\x1f\n\x0bstarts_task\x18\x13 \x01(\x08R\nstartsTask\x12\x1b\n\tends_task\x18\x14 \x01(\x08R\x08\x65ndsTask:\x06\x9a\xb5\x18\x02\x08\x01\"8\n\x0fKeysUsedCommand\x12\x1d\n\nkey_hashes\x18\x01 \x03(\tR\tkeyHashes:\x06\x9a\xb5\x18\x02\x08\x01\"3\n\x11\x41uthSecretCommand\x12\x16\n\x06secret\x18\x01 \x01(\x0cR\x06secret:\x06\x9a\xb5\x18\x02\x08\x01\"e\n\x11\x45ndSessionCommand\x12\x0e\n\x02id\x18\x01 \x01(\x0cR\x02id\x12,\n\rexpires_at_ms\x18\x02 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0b\x65xpiresAtMs\x12\x12\n\x04user\x18\x03 \x01(\x0cR\x04userB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1c\x63orvo/internal/v1/auth.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xb0\x02\n\rApiKeyCommand\x12\x19\n\x08key_hash\x18\x01 \x01(\tR\x07keyHash\x12\x12\n\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n\tnamespace\x18\x03 \x01(\tR\tnamespace\x12\x12\n\x04role\x18\x04 \x01(\tR\x04role\x12\x1f\n\x0bqueue_scope\x18\x05 \x01(\tR\nqueueScope\x12\x1a\n\x08\x64isabled\x18\x06 \x01(\x08R\x08\x64isabled\x12,\n\rexpires_at_ms\x18\x07 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0b\x65xpiresAtMs\x12\x1d\n\nrequest_id\x18n \x01(\tR\trequestId\x12,\n\raccess_key_id\x18\x90\x03 \x01(\tB\x07\x8a\xb5\x18\x03\xf8\x02\x02R\x0b\x61\x63\x63\x65ssKeyId:\x06\x9a\xb5\x18\x02\x08\x01\"\xd1\x04\n\nAuditEntry\x12\x1c\n\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x12\n\x04role\x18\x03 \x01(\tR\x04role\x12\x16\n\x06method\x18\x04 \x01(\tR\x06method\x12\x12\n\x04path\x18\x05 \x01(\tR\x04path\x12\x1f\n\x0bstatus_code\x18\x06 \x01(\rR\nstatusCode\x12)\n\x0b\x64uration_ms\x18\x07 \x01(\rB\x08\x8a\xb5\x18\x04\x32\x02msR\ndurationMs\x12\x14\n\x05query\x18\x08 \x01(\tR\x05query\x12\x18\n\x07subject\x18\t \x01(\tR\x07subject\x12\x12\n\x04note\x18\n \x01(\tR\x04note\x12\x1a\n\x08\x64\x65\x63ision\x18\x0b \x01(\tR\x08\x64\x65\x63ision\x12\x18\n\x07\x63hanges\x18\x0c \x03(\x0cR\x07\x63hanges\x12\'\n\x0fomitted_changes\x18\r \x01(\rR\x0eomittedChanges\x12!\n\x0csubject_name\x18\x0e \x01(\tR\x0bsubjectName\x12&\n\x0fkey_hash_prefix\x18\x0f \x01(\tR\rkeyHashPrefix\x12\x12\n\x04jobs\x18\x10 \x01(\x0cR\x04jobs\x12\x1b\n\tjob_count\x18\x11 \x01(\rR\x08jobCount\x12\x16\n\x06queues\x18\x12 \x03(\tR\x06queues\x12\x1f\n\x0bstarts_task\x18\x13 \x01(\x08R\nstartsTask\x12\x1b\n\tends_task\x18\x14 \x01(\x08R\x08\x65ndsTask:\x06\x9a\xb5\x18\x02\x08\x01\"8\n\x0fKeysUsedCommand\x12\x1d\n\nkey_hashes\x18\x01 \x03(\tR\tkeyHashes:\x06\x9a\xb5\x18\x02\x08\x01\"3\n\x11\x41uthSecretCommand\x12\x16\n\x06secret\x18\x01 \x01(\x0cR\x06secret:\x06\x9a\xb5\x18\x02\x08\x01\"e\n\x11\x45ndSessionCommand\x12\x0e\n\x02id\x18\x01 \x01(\x0cR\x02id\x12,\n\rexpires_at_ms\x18\x02 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0b\x65xpiresAtMs\x12\x12\n\x04user\x18\x03 \x01(\x0cR\x04userB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -28,6 +28,8 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['DESCRIPTOR']._serialized_options = b'Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1'
   _globals['_APIKEYCOMMAND'].fields_by_name['expires_at_ms']._options = None
   _globals['_APIKEYCOMMAND'].fields_by_name['expires_at_ms']._serialized_options = b'\212\265\030\0042\002ms'
+  _globals['_APIKEYCOMMAND'].fields_by_name['access_key_id']._options = None
+  _globals['_APIKEYCOMMAND'].fields_by_name['access_key_id']._serialized_options = b'\212\265\030\003\370\002\002'
   _globals['_APIKEYCOMMAND']._options = None
   _globals['_APIKEYCOMMAND']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_AUDITENTRY'].fields_by_name['duration_ms']._options = None
@@ -41,13 +43,13 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_ENDSESSIONCOMMAND'].fields_by_name['expires_at_ms']._options = None
   _globals['_ENDSESSIONCOMMAND'].fields_by_name['expires_at_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_APIKEYCOMMAND']._serialized_start=84
-  _globals['_APIKEYCOMMAND']._serialized_end=342
-  _globals['_AUDITENTRY']._serialized_start=345
-  _globals['_AUDITENTRY']._serialized_end=938
-  _globals['_KEYSUSEDCOMMAND']._serialized_start=940
-  _globals['_KEYSUSEDCOMMAND']._serialized_end=996
-  _globals['_AUTHSECRETCOMMAND']._serialized_start=998
-  _globals['_AUTHSECRETCOMMAND']._serialized_end=1049
-  _globals['_ENDSESSIONCOMMAND']._serialized_start=1051
-  _globals['_ENDSESSIONCOMMAND']._serialized_end=1152
+  _globals['_APIKEYCOMMAND']._serialized_end=388
+  _globals['_AUDITENTRY']._serialized_start=391
+  _globals['_AUDITENTRY']._serialized_end=984
+  _globals['_KEYSUSEDCOMMAND']._serialized_start=986
+  _globals['_KEYSUSEDCOMMAND']._serialized_end=1042
+  _globals['_AUTHSECRETCOMMAND']._serialized_start=1044
+  _globals['_AUTHSECRETCOMMAND']._serialized_end=1095
+  _globals['_ENDSESSIONCOMMAND']._serialized_start=1097
+  _globals['_ENDSESSIONCOMMAND']._serialized_end=1198
 # @@protoc_insertion_point(module_scope)

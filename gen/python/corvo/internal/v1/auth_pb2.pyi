@@ -8,7 +8,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class ApiKeyCommand(_message.Message):
-    __slots__ = ("key_hash", "name", "namespace", "role", "queue_scope", "disabled", "expires_at_ms", "request_id")
+    __slots__ = ("key_hash", "name", "namespace", "role", "queue_scope", "disabled", "expires_at_ms", "request_id", "access_key_id")
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
@@ -17,6 +17,7 @@ class ApiKeyCommand(_message.Message):
     DISABLED_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    ACCESS_KEY_ID_FIELD_NUMBER: _ClassVar[int]
     key_hash: str
     name: str
     namespace: str
@@ -25,7 +26,8 @@ class ApiKeyCommand(_message.Message):
     disabled: bool
     expires_at_ms: int
     request_id: str
-    def __init__(self, key_hash: _Optional[str] = ..., name: _Optional[str] = ..., namespace: _Optional[str] = ..., role: _Optional[str] = ..., queue_scope: _Optional[str] = ..., disabled: _Optional[bool] = ..., expires_at_ms: _Optional[int] = ..., request_id: _Optional[str] = ...) -> None: ...
+    access_key_id: str
+    def __init__(self, key_hash: _Optional[str] = ..., name: _Optional[str] = ..., namespace: _Optional[str] = ..., role: _Optional[str] = ..., queue_scope: _Optional[str] = ..., disabled: _Optional[bool] = ..., expires_at_ms: _Optional[int] = ..., request_id: _Optional[str] = ..., access_key_id: _Optional[str] = ...) -> None: ...
 
 class AuditEntry(_message.Message):
     __slots__ = ("namespace", "principal", "role", "method", "path", "status_code", "duration_ms", "query", "subject", "note", "decision", "changes", "omitted_changes", "subject_name", "key_hash_prefix", "jobs", "job_count", "queues", "starts_task", "ends_task")

@@ -18,6 +18,7 @@ export const ApiKeyCommandTag = {
   disabled: 48,
   expiresAtMs: 56,
   requestId: 882,
+  accessKeyId: 3202,
 } as const;
 
 /** What `encodeApiKeyCommand` writes. What is absent or zero is not written. */
@@ -30,6 +31,7 @@ export interface ApiKeyCommandInit {
   disabled?: boolean;
   expiresAtMs?: number | bigint;
   requestId?: string | Uint8Array;
+  accessKeyId?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.ApiKeyCommand, without a length before them. */
@@ -42,6 +44,7 @@ export function encodeApiKeyCommand(w: Writer, init: ApiKeyCommandInit): void {
   if (init.disabled !== undefined && init.disabled) putBool(w, 48, init.disabled);
   if (init.expiresAtMs !== undefined && init.expiresAtMs != 0) putInt64OrBigInt(w, 56, init.expiresAtMs);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.accessKeyId !== undefined && init.accessKeyId.length > 0) putStringOrBytes(w, 3202, init.accessKeyId);
 }
 
 /** Reads corvo.internal.v1.AuditEntry. */
