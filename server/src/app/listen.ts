@@ -41,6 +41,7 @@ import { whyNotReady } from "../monitoring/health.js";
 import type { RpcDeps } from "../rpc/deps.js";
 import type { NodeDeps } from "../shards/deps.js";
 import { needsShard } from "../shards/methods.js";
+import { actions } from "../sqs/actions/index.js";
 import { SqsEndpoint } from "../sqs/endpoint.js";
 import { refuseQueryProtocol } from "../sqs/query-protocol.js";
 import type { Closable } from "../util/closers.js";
@@ -136,6 +137,7 @@ export async function listen(
   const sqs = new SqsEndpoint({
     ...shared,
     limits: transportLimits,
+    actions,
     shards: ofShards.map((shard) => shard.sqs),
     namespaces: node.namespaces,
     routes: published,

@@ -25,10 +25,10 @@ import type { Metrics } from "../monitoring/metrics/metrics.js";
 import type { NamespaceShards } from "../shards/namespaces.js";
 import { detach } from "../util/uncaught.js";
 import { ActionCall } from "./action-call.js";
-import { actions } from "./actions/index.js";
-import type { SqsDeps } from "./call.js";
+import type { Action, SqsDeps } from "./call.js";
 
 interface EndpointDeps {
+  readonly actions: Readonly<Record<string, Action>>;
   readonly shards: readonly SqsDeps[];
   readonly namespaces: NamespaceShards;
   /** The routes of Corvo's own API, with their authorization. */
@@ -59,7 +59,7 @@ export class SqsEndpoint {
   }
 
   private async respond(name: string, exchange: SqsExchange): Promise<void> {
-    const { clock, metrics, onError } = this.deps;
+    const { actions, clock, metrics, onError } = this.deps;
     const startedMs = clock.monotonicMs();
     const route = `AmazonSQS.${Object.hasOwn(actions, name) ? name : "unknown"}`;
     metrics.inProgress(1);
@@ -77,7 +77,7 @@ export class SqsEndpoint {
   }
 
   private async run(name: string, exchange: SqsExchange): Promise<object> {
-    const { shards, namespaces, clock } = this.deps;
+    const { actions, shards, namespaces, clock } = this.deps;
     const [{ guard }] = shards;
     const authorization = awsAuthorizationOf(exchange.header);
     const claimed = guard.claimedBy(exchange.header, exchange.peer);
