@@ -1457,6 +1457,9 @@ const (
 
 	// The workflow cannot roll back, because an undo has failed or it has passed a point of no return.
 	FailureKindRollbackBlocked FailureKind = "rollback_blocked"
+
+	// An Amazon SQS client has received the job, and has not deleted it within the visibility timeout.
+	FailureKindNotDeleted FailureKind = "not_deleted"
 )
 
 // SequenceMode is what a new job does to the latest job of its sequence. A mode takes effect only if the latest

@@ -52,6 +52,7 @@ export type { QueueSelection, QueueSetSpec } from "./features/queue-patterns/sel
 export type { ScheduleAwaitingSlots, ScheduleRecord } from "./features/schedules/index.js";
 export { slotJitterMs } from "./features/schedules/schedule.js";
 export { type Holdings, SplitImpossible, type SplitPlan } from "./features/shards/split.js";
+export type { SqsQueueRecord } from "./features/sqs/queues.js";
 export type { JobCollector, OfferedJob } from "./features/undelete/copies.js";
 export type { WebhookDeliveryRecord, WebhookRecord } from "./features/webhooks/index.js";
 export type { WorkerOrder } from "./features/worker-commands/index.js";

@@ -142,21 +142,24 @@ const (
 	FailureKind_FAILURE_KIND_STEP_MISTAKE FailureKind = 8
 	// The workflow cannot roll back, because an undo has failed or it has passed a point of no return.
 	FailureKind_FAILURE_KIND_ROLLBACK_BLOCKED FailureKind = 9
+	// An Amazon SQS client has received the job, and has not deleted it within the visibility timeout.
+	FailureKind_FAILURE_KIND_NOT_DELETED FailureKind = 10
 )
 
 // Enum value maps for FailureKind.
 var (
 	FailureKind_name = map[int32]string{
-		0: "FAILURE_KIND_UNSPECIFIED",
-		1: "FAILURE_KIND_HANDLER",
-		2: "FAILURE_KIND_LEASE_EXPIRED",
-		3: "FAILURE_KIND_TIME_LIMIT",
-		4: "FAILURE_KIND_EXPIRED",
-		5: "FAILURE_KIND_DAMAGED",
-		6: "FAILURE_KIND_DEPENDENCY_MISSING",
-		7: "FAILURE_KIND_REJECTED",
-		8: "FAILURE_KIND_STEP_MISTAKE",
-		9: "FAILURE_KIND_ROLLBACK_BLOCKED",
+		0:  "FAILURE_KIND_UNSPECIFIED",
+		1:  "FAILURE_KIND_HANDLER",
+		2:  "FAILURE_KIND_LEASE_EXPIRED",
+		3:  "FAILURE_KIND_TIME_LIMIT",
+		4:  "FAILURE_KIND_EXPIRED",
+		5:  "FAILURE_KIND_DAMAGED",
+		6:  "FAILURE_KIND_DEPENDENCY_MISSING",
+		7:  "FAILURE_KIND_REJECTED",
+		8:  "FAILURE_KIND_STEP_MISTAKE",
+		9:  "FAILURE_KIND_ROLLBACK_BLOCKED",
+		10: "FAILURE_KIND_NOT_DELETED",
 	}
 	FailureKind_value = map[string]int32{
 		"FAILURE_KIND_UNSPECIFIED":        0,
@@ -169,6 +172,7 @@ var (
 		"FAILURE_KIND_REJECTED":           7,
 		"FAILURE_KIND_STEP_MISTAKE":       8,
 		"FAILURE_KIND_ROLLBACK_BLOCKED":   9,
+		"FAILURE_KIND_NOT_DELETED":        10,
 	}
 )
 
@@ -3615,7 +3619,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x11JOB_STATE_WAITING\x10\t\x12\x1a\n" +
 	"\x16JOB_STATE_ROLLING_BACK\x10\n" +
 	"\x12\x14\n" +
-	"\x10JOB_STATE_PARKED\x10\v*\xb8\x02\n" +
+	"\x10JOB_STATE_PARKED\x10\v*\xd6\x02\n" +
 	"\vFailureKind\x12\x1c\n" +
 	"\x18FAILURE_KIND_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14FAILURE_KIND_HANDLER\x10\x01\x12\x1e\n" +
@@ -3626,7 +3630,9 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x1fFAILURE_KIND_DEPENDENCY_MISSING\x10\x06\x12\x19\n" +
 	"\x15FAILURE_KIND_REJECTED\x10\a\x12\x1d\n" +
 	"\x19FAILURE_KIND_STEP_MISTAKE\x10\b\x12!\n" +
-	"\x1dFAILURE_KIND_ROLLBACK_BLOCKED\x10\t*\xc7\x01\n" +
+	"\x1dFAILURE_KIND_ROLLBACK_BLOCKED\x10\t\x12\x1c\n" +
+	"\x18FAILURE_KIND_NOT_DELETED\x10\n" +
+	"*\xc7\x01\n" +
 	"\vCancelCause\x12\x1c\n" +
 	"\x18CANCEL_CAUSE_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14CANCEL_CAUSE_REQUEST\x10\x01\x12\x18\n" +

@@ -44,6 +44,7 @@ class FailureKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     FAILURE_KIND_REJECTED: _ClassVar[FailureKind]
     FAILURE_KIND_STEP_MISTAKE: _ClassVar[FailureKind]
     FAILURE_KIND_ROLLBACK_BLOCKED: _ClassVar[FailureKind]
+    FAILURE_KIND_NOT_DELETED: _ClassVar[FailureKind]
 
 class CancelCause(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -76,6 +77,7 @@ FAILURE_KIND_DEPENDENCY_MISSING: FailureKind
 FAILURE_KIND_REJECTED: FailureKind
 FAILURE_KIND_STEP_MISTAKE: FailureKind
 FAILURE_KIND_ROLLBACK_BLOCKED: FailureKind
+FAILURE_KIND_NOT_DELETED: FailureKind
 CANCEL_CAUSE_UNSPECIFIED: CancelCause
 CANCEL_CAUSE_REQUEST: CancelCause
 CANCEL_CAUSE_HANDLER: CancelCause

@@ -158,7 +158,7 @@ class JobOptions(_message.Message):
     def __init__(self, agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., delay_ms: _Optional[int] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
 
 class EnqueueRequest(_message.Message):
-    __slots__ = ("queue", "payload_json", "agent", "priority", "unique_key", "unique_period", "max_retries", "retry_backoff", "retry_base_delay", "retry_max_delay", "scheduled_at", "expire_after", "tags_json", "request_id", "traceparent", "schedule_id", "schedule_slot_ms", "imported_hold", "callback_of", "idempotency_fixed", "stable_key", "codeq_command", "codeq_trace_state", "codeq_max_attempts", "validate_only", "checkpoint_json", "parent_id", "expire_after_ms", "retry_base_delay_ms", "retry_max_delay_ms", "chain", "chain_id", "chain_step", "chain_config_json", "depends_on", "batch_id", "delay_ms", "idempotency_key", "callback_url", "creator", "ignore_missing_dependencies", "flow", "time_limit_ms")
+    __slots__ = ("queue", "payload_json", "agent", "priority", "unique_key", "unique_period", "max_retries", "retry_backoff", "retry_base_delay", "retry_max_delay", "scheduled_at", "expire_after", "tags_json", "request_id", "traceparent", "schedule_id", "schedule_slot_ms", "imported_hold", "callback_of", "idempotency_fixed", "stable_key", "codeq_command", "codeq_trace_state", "codeq_max_attempts", "validate_only", "checkpoint_json", "parent_id", "expire_after_ms", "retry_base_delay_ms", "retry_max_delay_ms", "chain", "chain_id", "chain_step", "chain_config_json", "depends_on", "batch_id", "delay_ms", "idempotency_key", "callback_url", "creator", "ignore_missing_dependencies", "flow", "time_limit_ms", "sqs_message", "sqs_needs_queue", "sqs_deduplication_key")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
     AGENT_FIELD_NUMBER: _ClassVar[int]
@@ -202,6 +202,9 @@ class EnqueueRequest(_message.Message):
     IGNORE_MISSING_DEPENDENCIES_FIELD_NUMBER: _ClassVar[int]
     FLOW_FIELD_NUMBER: _ClassVar[int]
     TIME_LIMIT_MS_FIELD_NUMBER: _ClassVar[int]
+    SQS_MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    SQS_NEEDS_QUEUE_FIELD_NUMBER: _ClassVar[int]
+    SQS_DEDUPLICATION_KEY_FIELD_NUMBER: _ClassVar[int]
     queue: str
     payload_json: str
     agent: AgentConfig
@@ -245,7 +248,10 @@ class EnqueueRequest(_message.Message):
     ignore_missing_dependencies: bool
     flow: _flow_pb2.Flow
     time_limit_ms: int
-    def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., unique_period: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., request_id: _Optional[str] = ..., traceparent: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_ms: _Optional[int] = ..., imported_hold: _Optional[str] = ..., callback_of: _Optional[_Union[JobBatch, _Mapping]] = ..., idempotency_fixed: _Optional[bool] = ..., stable_key: _Optional[str] = ..., codeq_command: _Optional[str] = ..., codeq_trace_state: _Optional[str] = ..., codeq_max_attempts: _Optional[int] = ..., validate_only: _Optional[bool] = ..., checkpoint_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., chain: _Optional[_Union[Chain, _Mapping]] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., depends_on: _Optional[_Iterable[str]] = ..., batch_id: _Optional[str] = ..., delay_ms: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., ignore_missing_dependencies: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
+    sqs_message: SqsMessage
+    sqs_needs_queue: bool
+    sqs_deduplication_key: str
+    def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., unique_period: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., request_id: _Optional[str] = ..., traceparent: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_ms: _Optional[int] = ..., imported_hold: _Optional[str] = ..., callback_of: _Optional[_Union[JobBatch, _Mapping]] = ..., idempotency_fixed: _Optional[bool] = ..., stable_key: _Optional[str] = ..., codeq_command: _Optional[str] = ..., codeq_trace_state: _Optional[str] = ..., codeq_max_attempts: _Optional[int] = ..., validate_only: _Optional[bool] = ..., checkpoint_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., chain: _Optional[_Union[Chain, _Mapping]] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., depends_on: _Optional[_Iterable[str]] = ..., batch_id: _Optional[str] = ..., delay_ms: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., ignore_missing_dependencies: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., sqs_message: _Optional[_Union[SqsMessage, _Mapping]] = ..., sqs_needs_queue: _Optional[bool] = ..., sqs_deduplication_key: _Optional[str] = ...) -> None: ...
 
 class EnqueueResponse(_message.Message):
     __slots__ = ("job_id", "status", "unique_existing", "log_index", "job", "unique_job_id", "merged")
@@ -428,7 +434,7 @@ class FetchResponse(_message.Message):
     def __init__(self, found: _Optional[bool] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ..., options: _Optional[_Union[EnqueueRequest, _Mapping]] = ...) -> None: ...
 
 class FetchBatchRequest(_message.Message):
-    __slots__ = ("queues", "worker_id", "hostname", "lease_duration", "count", "free_slots", "request_id", "validate_only", "pattern", "stop_grace_ms", "job_defaults", "can_decode")
+    __slots__ = ("queues", "worker_id", "hostname", "lease_duration", "count", "free_slots", "request_id", "validate_only", "pattern", "stop_grace_ms", "job_defaults", "can_decode", "sqs_visibility_timeout")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     HOSTNAME_FIELD_NUMBER: _ClassVar[int]
@@ -441,6 +447,7 @@ class FetchBatchRequest(_message.Message):
     STOP_GRACE_MS_FIELD_NUMBER: _ClassVar[int]
     JOB_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
     CAN_DECODE_FIELD_NUMBER: _ClassVar[int]
+    SQS_VISIBILITY_TIMEOUT_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     worker_id: str
     hostname: str
@@ -453,10 +460,11 @@ class FetchBatchRequest(_message.Message):
     stop_grace_ms: int
     job_defaults: _containers.RepeatedCompositeFieldContainer[JobDefaults]
     can_decode: bool
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., free_slots: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ..., can_decode: _Optional[bool] = ...) -> None: ...
+    sqs_visibility_timeout: int
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., free_slots: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ..., can_decode: _Optional[bool] = ..., sqs_visibility_timeout: _Optional[int] = ...) -> None: ...
 
 class FetchBatchJob(_message.Message):
-    __slots__ = ("job_id", "queue", "payload_json", "attempt", "max_retries", "lease_duration", "checkpoint_json", "tags_json", "agent", "fence", "revision_note", "releases", "traceparent", "tracestate", "start_now", "flow", "time_limit_ms", "steps_cursor", "attempts_before", "idempotency_key", "unique_key", "batch", "due_ms", "retried", "undoing", "stable_key", "options")
+    __slots__ = ("job_id", "queue", "payload_json", "attempt", "max_retries", "lease_duration", "checkpoint_json", "tags_json", "agent", "fence", "revision_note", "releases", "traceparent", "tracestate", "start_now", "flow", "time_limit_ms", "steps_cursor", "attempts_before", "idempotency_key", "unique_key", "batch", "due_ms", "retried", "undoing", "stable_key", "options", "sqs")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
@@ -484,6 +492,7 @@ class FetchBatchJob(_message.Message):
     UNDOING_FIELD_NUMBER: _ClassVar[int]
     STABLE_KEY_FIELD_NUMBER: _ClassVar[int]
     OPTIONS_FIELD_NUMBER: _ClassVar[int]
+    SQS_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     queue: str
     payload_json: str
@@ -511,7 +520,8 @@ class FetchBatchJob(_message.Message):
     undoing: Undoing
     stable_key: str
     options: EnqueueRequest
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ..., options: _Optional[_Union[EnqueueRequest, _Mapping]] = ...) -> None: ...
+    sqs: SqsDelivery
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ..., options: _Optional[_Union[EnqueueRequest, _Mapping]] = ..., sqs: _Optional[_Union[SqsDelivery, _Mapping]] = ...) -> None: ...
 
 class FetchBatchResponse(_message.Message):
     __slots__ = ("jobs",)
@@ -1110,3 +1120,35 @@ class BatchCounts(_message.Message):
     cancelled: int
     deleted: int
     def __init__(self, total: _Optional[int] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ...) -> None: ...
+
+class SqsMessage(_message.Message):
+    __slots__ = ("is_text", "attributes", "trace_header", "deduplication_id")
+    IS_TEXT_FIELD_NUMBER: _ClassVar[int]
+    ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
+    TRACE_HEADER_FIELD_NUMBER: _ClassVar[int]
+    DEDUPLICATION_ID_FIELD_NUMBER: _ClassVar[int]
+    is_text: bool
+    attributes: _containers.RepeatedCompositeFieldContainer[SqsAttribute]
+    trace_header: str
+    deduplication_id: str
+    def __init__(self, is_text: _Optional[bool] = ..., attributes: _Optional[_Iterable[_Union[SqsAttribute, _Mapping]]] = ..., trace_header: _Optional[str] = ..., deduplication_id: _Optional[str] = ...) -> None: ...
+
+class SqsAttribute(_message.Message):
+    __slots__ = ("name", "type", "value")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    TYPE_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    type: str
+    value: bytes
+    def __init__(self, name: _Optional[str] = ..., type: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
+
+class SqsDelivery(_message.Message):
+    __slots__ = ("message", "first_received_ms", "dead_letter_source")
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    FIRST_RECEIVED_MS_FIELD_NUMBER: _ClassVar[int]
+    DEAD_LETTER_SOURCE_FIELD_NUMBER: _ClassVar[int]
+    message: SqsMessage
+    first_received_ms: int
+    dead_letter_source: str
+    def __init__(self, message: _Optional[_Union[SqsMessage, _Mapping]] = ..., first_received_ms: _Optional[int] = ..., dead_letter_source: _Optional[str] = ...) -> None: ...

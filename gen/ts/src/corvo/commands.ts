@@ -133,6 +133,9 @@ export enum Verb {
   PROBE_LIMIT_KEY = 140,
   RESET_LIMIT_KEY = 141,
   CHANGE_JOB = 158,
+  PUT_SQS_QUEUE = 161,
+  SQS_RECEIPTS = 162,
+  PURGE_SQS_QUEUE = 163,
 }
 
 /** The methods that have the `command` option. */

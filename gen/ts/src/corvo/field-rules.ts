@@ -278,6 +278,7 @@ export const EnqueueRequestRules = /*@__PURE__*/ (() => ({
   callbackUrl: { ...noRules, maxLength: 2048, format: 4 },
   creator: { ...noRules, maxLength: 64 },
   timeLimitMs: { ...noRules, min: 0, max: 86400000 },
+  sqsDeduplicationKey: { ...noRules, maxLength: 257 },
 }))();
 
 export const EnqueueBatchRequestRules = /*@__PURE__*/ (() => ({
@@ -314,6 +315,7 @@ export const FetchBatchRequestRules = /*@__PURE__*/ (() => ({
   pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
   stopGraceMs: { ...noRules, max: 86400000 },
   jobDefaults: { ...noRules, maxItems: 100 },
+  sqsVisibilityTimeout: { ...noRules, max: 43200 },
 }))();
 
 export const AckRequestRules = /*@__PURE__*/ (() => ({
@@ -922,6 +924,12 @@ export const FlowRules = /*@__PURE__*/ (() => ({
   group: { ...noRules, maxLength: 255 },
 }))();
 
+export const SqsMessageRules = /*@__PURE__*/ (() => ({
+  attributes: { ...noRules, maxItems: 10 },
+  traceHeader: { ...noRules, maxLength: 1024 },
+  deduplicationId: { ...noRules, maxLength: 128 },
+}))();
+
 export const BatchCallbackRules = /*@__PURE__*/ (() => ({
   callbackQueue: { ...noRules, maxLength: 255, names: 2 },
   callbackPayloadJson: { ...noRules, payload: true, jsonText: true },
@@ -1050,6 +1058,11 @@ export const SequenceRules = /*@__PURE__*/ (() => ({
   key: { ...noRules, required: true, maxLength: 255 },
   maxDelayMs: { ...noRules, min: 0, max: 31622400000 },
   size: { ...noRules, max: 1000 },
+}))();
+
+export const SqsAttributeRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, maxLength: 256 },
+  type: { ...noRules, maxLength: 256 },
 }))();
 
 export const OutputEntryRules = /*@__PURE__*/ (() => ({

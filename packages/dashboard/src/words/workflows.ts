@@ -33,6 +33,7 @@ export const failureWords: Partial<Record<FailureKind, string>> = {
   [FailureKind.REJECTED]: "Rejected by a reviewer",
   [FailureKind.STEP_MISTAKE]: "Parked by a rule of steps",
   [FailureKind.ROLLBACK_BLOCKED]: "Rollback blocked",
+  [FailureKind.NOT_DELETED]: "Not deleted in time",
 };
 
 /** Completes the words "Cancelled by …". */

@@ -198,7 +198,7 @@ export class Registry {
   /** The job flags of the features that link jobs. */
   readonly linkFlags: number = 0;
   /** For each field number of `EnqueueRequest`, one bit for each feature that handles the field. */
-  private readonly featuresByOption = new Int32Array(256);
+  private readonly featuresByOption = new Int32Array(1024);
 
   constructor(features: readonly Feature[]) {
     const withOptions = features.filter((feature) => feature.jobOptions !== undefined);

@@ -113,6 +113,8 @@ export interface FetchFields {
   jobDefaultsEnd: Int32Array;
   hasFreeSlots?: boolean;
   freeSlots?: number;
+  hasSqsVisibilityTimeout?: boolean;
+  sqsVisibilityTimeout?: number;
 }
 
 /** Hooks that run for enqueue requests with one of the feature's `jobOptions`. The option may be present but empty. */

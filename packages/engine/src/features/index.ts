@@ -26,6 +26,7 @@ import { quotes } from "./quotes/index.js";
 import { schedules } from "./schedules/index.js";
 import { sequences } from "./sequences/index.js";
 import { shards } from "./shards/index.js";
+import { sqs } from "./sqs/index.js";
 import { steps } from "./steps/index.js";
 import { textIndex } from "./text-index/index.js";
 import { timeLimits } from "./time-limits/index.js";
@@ -66,6 +67,7 @@ export const features = [
   undelete,
   jobChanges,
   encodedJobs,
+  sqs,
 ] as const;
 
 /** The commands after which a waiting fetch may have to be stopped, because its key is revoked or its worker is told to be quiet. */

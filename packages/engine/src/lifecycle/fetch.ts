@@ -48,6 +48,7 @@ import { mayShareWorker, postpone } from "./crash-isolation.js";
 import { dueOf } from "./enqueue.js";
 import { applyDefaults, defaultsOf } from "./job-defaults.js";
 import { noteValuesFetched } from "./read-ahead.js";
+import { noteConsumer } from "./sqs-leases.js";
 import { countStarted } from "./statistics.js";
 import { startTimeLimit } from "./stopping.js";
 
@@ -302,7 +303,9 @@ function putStored(
  * early (see `fetchedJobsBytesMax` and `tagWorkMax`), and so can keys that are costly to update (see `schedulerUpdatesMax`).
  */
 export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (row: number) => void): void {
-  const leaseMs = Math.min(r.leaseDuration > 0 ? r.leaseDuration * 1000 : limits.leaseMsDefault, limits.leaseMsMax);
+  const isForSqs = r.hasSqsVisibilityTimeout === true;
+  const askedMs = r.leaseDuration > 0 ? r.leaseDuration * 1000 : limits.leaseMsDefault;
+  const leaseMs = Math.min(isForSqs ? r.sqsVisibilityTimeout! * 1000 : askedMs, limits.leaseMsMax);
   let worker: Worker | undefined;
   let skipsLeft = skippedJobsMax;
   // For a worker without an ID, the jobs of this fetch are the only ones that it is known to hold.
@@ -343,6 +346,7 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
       }
       if (worker === undefined && r.workerIdEnd + r.hostnameEnd > 0) worker = registered(s, r, queue.namespace);
       fetchedSuspicion = Math.max(fetchedSuspicion, suspicion);
+      if (isForSqs || flags !== 0) noteConsumer(s, row, isForSqs);
       lease(s, row, queue, leaseMs, worker);
       grants.seqs[s.granted++] = s.jobs.seq(row);
       work.leasedBytes += staysUnchanged ? bytes : textBytes(s, row);

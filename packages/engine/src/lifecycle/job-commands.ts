@@ -236,22 +236,25 @@ function move(s: State, c: Command): Refusal | undefined {
   if (row < 0) {
     moveFinishedJob(s, c, target);
     s.events.add(EventType.moved, archivedJob.seq, archivedJob.createdMs, target, s.logTimeMs);
-  } else {
-    if (s.level >= 2) updateFacts(s, row, { movedIndex: s.appliedIndex });
-    const flags = s.jobs.flags(row);
-    const from = leave(s, row);
-    s.archive.moveValues(from, target, referencesOfJob(s, row));
-    const records = from.namespace === target.namespace ? [] : detachRecords(s, row);
-    countJobMemory(s, row, -1);
-    s.hooks.moving.each(flags, s, row, target);
-    enter(s, row, target, state);
-    countJobMemory(s, row, 1);
-    attachRecords(s, row, target.namespace, records);
-    s.hooks.moved.each(flags, s, row, from, flags);
-    s.emitJobEvent(EventType.moved, row, target);
-  }
+  } else moveUnfinishedJob(s, row, target);
   if (s.needsResponse) respondWithStatus(s.out, "moved");
   return undefined;
+}
+
+/** Moves the job in a row, after the hook `admitMove` has allowed it. */
+export function moveUnfinishedJob(s: State, row: number, target: Queue): void {
+  if (s.level >= 2) updateFacts(s, row, { movedIndex: s.appliedIndex });
+  const [flags, state] = [s.jobs.flags(row), s.jobs.state(row)];
+  const from = leave(s, row);
+  s.archive.moveValues(from, target, referencesOfJob(s, row));
+  const records = from.namespace === target.namespace ? [] : detachRecords(s, row);
+  countJobMemory(s, row, -1);
+  s.hooks.moving.each(flags, s, row, target);
+  enter(s, row, target, state);
+  countJobMemory(s, row, 1);
+  attachRecords(s, row, target.namespace, records);
+  s.hooks.moved.each(flags, s, row, from, flags);
+  s.emitJobEvent(EventType.moved, row, target);
 }
 
 /** Unlike `ChangeJob`, this also changes the priority of a job that has started and is waiting again. */

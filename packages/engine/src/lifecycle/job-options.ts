@@ -25,7 +25,7 @@ const convertedFields = new Set([
   ...["queue", "payload_json", "tags_json", "checkpoint_json", "priority", "agent", "unique_key"],
   ...["parent_id", "batch_id", "depends_on", "ignore_missing_dependencies", "schedule_id", "schedule_slot_ms"],
   ...["chain", "chain_id", "chain_step", "chain_config_json", "request_id", "idempotency_key", "validate_only"],
-  ...["imported_hold", "creator", "stable_key"],
+  ...["imported_hold", "creator", "stable_key", "sqs_needs_queue", "sqs_deduplication_key"],
 ]);
 
 /** The options that are exported and imported unchanged, under the names of their fields. */

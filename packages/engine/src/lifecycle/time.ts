@@ -16,6 +16,7 @@ import { Hashed } from "../core/tables/rolling-hash.js";
 import { failAttempt } from "./fail.js";
 import { endJob } from "./finish.js";
 import { interruptWorker, timeLimitOf } from "./leases.js";
+import { failAsNotDeleted, receivedOverSqs } from "./sqs-leases.js";
 import { graceEndsMs } from "./stopping.js";
 import { isInParkedWorkflow } from "./suspension.js";
 
@@ -73,6 +74,7 @@ function endLease(s: State, row: number): void {
   }
   const isOverLimit = jobs.dueMs(row) >= graceEndsMs(s, row);
   const timedOut = isOverLimit ? timeLimitOf(s, row)?.error : undefined;
+  if (timedOut === undefined && jobs.hasFlag(row, receivedOverSqs)) return failAsNotDeleted(s, row);
   if (timedOut === undefined) {
     const queue = s.queues.of(jobs.queue(row));
     const totals = s.measured.of(queue);

@@ -148,8 +148,18 @@ function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Viol
     (r.delayMs > 0 && r.hasScheduledAt ? conflict("delay_ms", "scheduled_at") : undefined) ??
     (r.uniquePeriod > 0 && r.uniqueKeyEnd === r.uniqueKeyStart && !options.imported ? periodWithoutKey : undefined) ??
     relationsViolation(r, options) ??
+    (r.hasSqsMessage ? sqsAttributesViolation(r, options) : undefined) ??
     (r.hasFlow ? jobFlowViolation(r, options) : undefined)
   );
+}
+
+/** The generated checks skip the entries of lists. */
+function sqsAttributesViolation(r: EnqueueRequestReader, options: ValidationOptions): Violation | undefined {
+  for (const [i, attribute] of r.sqsMessage.attributes.entries()) {
+    const found = checks.checkSqsAttribute(attribute, checker, options);
+    if (found !== undefined) return within(`sqs_message.attributes[${i}]`, found);
+  }
+  return undefined;
 }
 
 const periodWithoutKey = aboutField(

@@ -1533,5 +1533,8 @@ export function emptyEnqueueRequest(): workerPb.EnqueueRequest {
     ignoreMissingDependencies: false,
     flow: undefined,
     timeLimitMs: 0n,
+    sqsMessage: undefined,
+    sqsNeedsQueue: false,
+    sqsDeduplicationKey: "",
   };
 }

@@ -24,7 +24,7 @@ export type ConditionSeverity = "notice" | "warning" | "error";
 export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled" | "waiting" | "rolling_back" | "parked";
 
 /** What has caused a failure. Decide by this kind, because the error's text is for people and can change. */
-export type FailureKind = "handler" | "lease_expired" | "time_limit" | "expired" | "damaged" | "dependency_missing" | "rejected" | "step_mistake" | "rollback_blocked";
+export type FailureKind = "handler" | "lease_expired" | "time_limit" | "expired" | "damaged" | "dependency_missing" | "rejected" | "step_mistake" | "rollback_blocked" | "not_deleted";
 
 /**
  * What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued

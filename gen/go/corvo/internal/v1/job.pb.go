@@ -116,8 +116,12 @@ type JobDocument struct {
 	BreakerFence uint64 `protobuf:"varint,307,opt,name=breaker_fence,json=breakerFence,proto3" json:"breaker_fence,omitempty"`
 	// When a circuit breaker first saw the job, or its current step, fail. It is in serving time.
 	BreakerSinceMs uint64 `protobuf:"varint,308,opt,name=breaker_since_ms,json=breakerSinceMs,proto3" json:"breaker_since_ms,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// When the job was first delivered, in Unix milliseconds. It is stored when an SQS client gets a later delivery.
+	FirstReceivedMs uint64 `protobuf:"varint,380,opt,name=first_received_ms,json=firstReceivedMs,proto3" json:"first_received_ms,omitempty"`
+	// The queue whose redrive policy has moved the job to its present queue.
+	DeadLetterSource []byte `protobuf:"bytes,381,opt,name=dead_letter_source,json=deadLetterSource,proto3" json:"dead_letter_source,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobDocument) Reset() {
@@ -456,6 +460,20 @@ func (x *JobDocument) GetBreakerSinceMs() uint64 {
 		return x.BreakerSinceMs
 	}
 	return 0
+}
+
+func (x *JobDocument) GetFirstReceivedMs() uint64 {
+	if x != nil {
+		return x.FirstReceivedMs
+	}
+	return 0
+}
+
+func (x *JobDocument) GetDeadLetterSource() []byte {
+	if x != nil {
+		return x.DeadLetterSource
+	}
+	return nil
 }
 
 // What a workflow remembers apart from its steps.
@@ -1910,7 +1928,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xb6\f\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x92\r\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1965,7 +1983,9 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"movedIndex\x12$\n" +
 	"\rchanged_index\x18\xe8\x02 \x01(\x04R\fchangedIndex\x12$\n" +
 	"\rbreaker_fence\x18\xb3\x02 \x01(\x04R\fbreakerFence\x12)\n" +
-	"\x10breaker_since_ms\x18\xb4\x02 \x01(\x04R\x0ebreakerSinceMs:\x06\x9a\xb5\x18\x02\b\x01\"\xdd\x02\n" +
+	"\x10breaker_since_ms\x18\xb4\x02 \x01(\x04R\x0ebreakerSinceMs\x12+\n" +
+	"\x11first_received_ms\x18\xfc\x02 \x01(\x04R\x0ffirstReceivedMs\x12-\n" +
+	"\x12dead_letter_source\x18\xfd\x02 \x01(\fR\x10deadLetterSource:\x06\x9a\xb5\x18\x02\b\x01\"\xdd\x02\n" +
 	"\rWorkflowFacts\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\rR\x06reason\x12!\n" +
 	"\ffailed_steps\x18\x02 \x03(\tR\vfailedSteps\x12\x10\n" +

@@ -80,6 +80,12 @@ const (
 	InternalVerb_INTERNAL_VERB_FORGET_KEYS InternalVerb = 121
 	// The body is a RegroupErrorsCommand. It needs engine level 2.
 	InternalVerb_INTERNAL_VERB_REGROUP_ERRORS InternalVerb = 133
+	// The body is a PutSqsQueueCommand. It needs engine level 2.
+	InternalVerb_INTERNAL_VERB_PUT_SQS_QUEUE InternalVerb = 161
+	// The body is a SqsReceiptsCommand. It needs engine level 2.
+	InternalVerb_INTERNAL_VERB_SQS_RECEIPTS InternalVerb = 162
+	// The body is a PurgeSqsQueueCommand. It needs engine level 2.
+	InternalVerb_INTERNAL_VERB_PURGE_SQS_QUEUE InternalVerb = 163
 )
 
 // Enum value maps for InternalVerb.
@@ -110,6 +116,9 @@ var (
 		119: "INTERNAL_VERB_CONTINUE_CALL",
 		121: "INTERNAL_VERB_FORGET_KEYS",
 		133: "INTERNAL_VERB_REGROUP_ERRORS",
+		161: "INTERNAL_VERB_PUT_SQS_QUEUE",
+		162: "INTERNAL_VERB_SQS_RECEIPTS",
+		163: "INTERNAL_VERB_PURGE_SQS_QUEUE",
 	}
 	InternalVerb_value = map[string]int32{
 		"INTERNAL_VERB_UNSPECIFIED":       0,
@@ -137,6 +146,9 @@ var (
 		"INTERNAL_VERB_CONTINUE_CALL":     119,
 		"INTERNAL_VERB_FORGET_KEYS":       121,
 		"INTERNAL_VERB_REGROUP_ERRORS":    133,
+		"INTERNAL_VERB_PUT_SQS_QUEUE":     161,
+		"INTERNAL_VERB_SQS_RECEIPTS":      162,
+		"INTERNAL_VERB_PURGE_SQS_QUEUE":   163,
 	}
 )
 
@@ -1790,7 +1802,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"created_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\fR\x05queue\x12\x18\n" +
 	"\asegment\x18\x05 \x01(\rR\asegment\x12\x16\n" +
-	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\x9c\x06\n" +
+	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\x83\a\n" +
 	"\fInternalVerb\x12\x1d\n" +
 	"\x19INTERNAL_VERB_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18INTERNAL_VERB_BULK_START\x10*\x12\x1d\n" +
@@ -1816,7 +1828,10 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x1aINTERNAL_VERB_ERASE_QUOTES\x10v\x12\x1f\n" +
 	"\x1bINTERNAL_VERB_CONTINUE_CALL\x10w\x12\x1d\n" +
 	"\x19INTERNAL_VERB_FORGET_KEYS\x10y\x12!\n" +
-	"\x1cINTERNAL_VERB_REGROUP_ERRORS\x10\x85\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x1cINTERNAL_VERB_REGROUP_ERRORS\x10\x85\x01\x12 \n" +
+	"\x1bINTERNAL_VERB_PUT_SQS_QUEUE\x10\xa1\x01\x12\x1f\n" +
+	"\x1aINTERNAL_VERB_SQS_RECEIPTS\x10\xa2\x01\x12\"\n" +
+	"\x1dINTERNAL_VERB_PURGE_SQS_QUEUE\x10\xa3\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once

@@ -35,6 +35,9 @@ class InternalVerb(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     INTERNAL_VERB_CONTINUE_CALL: _ClassVar[InternalVerb]
     INTERNAL_VERB_FORGET_KEYS: _ClassVar[InternalVerb]
     INTERNAL_VERB_REGROUP_ERRORS: _ClassVar[InternalVerb]
+    INTERNAL_VERB_PUT_SQS_QUEUE: _ClassVar[InternalVerb]
+    INTERNAL_VERB_SQS_RECEIPTS: _ClassVar[InternalVerb]
+    INTERNAL_VERB_PURGE_SQS_QUEUE: _ClassVar[InternalVerb]
 INTERNAL_VERB_UNSPECIFIED: InternalVerb
 INTERNAL_VERB_BULK_START: InternalVerb
 INTERNAL_VERB_SET_API_KEY: InternalVerb
@@ -60,6 +63,9 @@ INTERNAL_VERB_ERASE_QUOTES: InternalVerb
 INTERNAL_VERB_CONTINUE_CALL: InternalVerb
 INTERNAL_VERB_FORGET_KEYS: InternalVerb
 INTERNAL_VERB_REGROUP_ERRORS: InternalVerb
+INTERNAL_VERB_PUT_SQS_QUEUE: InternalVerb
+INTERNAL_VERB_SQS_RECEIPTS: InternalVerb
+INTERNAL_VERB_PURGE_SQS_QUEUE: InternalVerb
 
 class LogEntry(_message.Message):
     __slots__ = ("version", "engine_level", "log_time_ms", "commands", "clock_step_ms", "free_memory_bytes", "used_memory_bytes")

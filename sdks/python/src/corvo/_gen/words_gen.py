@@ -36,7 +36,7 @@ ConditionSeverity = Literal["notice", "warning", "error"]
 """How serious a condition is."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]
 """The state of a job."""
-FailureKind = Literal["handler", "lease_expired", "time_limit", "expired", "damaged", "dependency_missing", "rejected", "step_mistake", "rollback_blocked"]
+FailureKind = Literal["handler", "lease_expired", "time_limit", "expired", "damaged", "dependency_missing", "rejected", "step_mistake", "rollback_blocked", "not_deleted"]
 """What has caused a failure. Decide by this kind, because the error's text is for people and can change."""
 SequenceMode = Literal["append", "replace", "collect", "cancel"]
 """What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued

@@ -96,6 +96,11 @@ export class JobDocumentReader extends Reader {
   breakerSinceMs = -0;
   breakerSinceMsLo = -0;
   breakerSinceMsHi = -0;
+  firstReceivedMs = -0;
+  firstReceivedMsLo = -0;
+  firstReceivedMsHi = -0;
+  deadLetterSourceStart = 0;
+  deadLetterSourceEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -180,6 +185,11 @@ export class JobDocumentReader extends Reader {
     this.breakerSinceMs = 0;
     this.breakerSinceMsLo = 0;
     this.breakerSinceMsHi = 0;
+    this.firstReceivedMs = 0;
+    this.firstReceivedMsLo = 0;
+    this.firstReceivedMsHi = 0;
+    this.deadLetterSourceStart = 0;
+    this.deadLetterSourceEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -962,6 +972,43 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
+        case 380: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16777216) !== 0) this.hasUnknown = true;
+          seen |= 16777216;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.firstReceivedMs = this.firstReceivedMsLo = short >> 2;
+            this.firstReceivedMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.firstReceivedMs = this.hi * 4294967296 + this.lo;
+            this.firstReceivedMsLo = this.lo;
+            this.firstReceivedMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 381: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.deadLetterSourceEnd !== 0) this.hasUnknown = true;
+          this.deadLetterSourceStart = pos;
+          this.deadLetterSourceEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1028,6 +1075,9 @@ export class JobDocumentReader extends Reader {
   get retriedAsBytes(): Uint8Array { return bytesAt(this.buf, this.retriedAsStart, this.retriedAsEnd); }
   get retriedAsText(): string { return textAt(this.buf, this.retriedAsStart, this.retriedAsEnd); }
   get hasRetriedAs(): boolean { return this.retriedAsEnd > this.retriedAsStart; }
+  get deadLetterSourceBytes(): Uint8Array { return bytesAt(this.buf, this.deadLetterSourceStart, this.deadLetterSourceEnd); }
+  get deadLetterSourceText(): string { return textAt(this.buf, this.deadLetterSourceStart, this.deadLetterSourceEnd); }
+  get hasDeadLetterSource(): boolean { return this.deadLetterSourceEnd > this.deadLetterSourceStart; }
 }
 
 /** Tags of corvo.internal.v1.JobDocument for the put functions. */
@@ -1076,6 +1126,8 @@ export const JobDocumentTag = {
   changedIndex: 2880,
   breakerFence: 2456,
   breakerSinceMs: 2464,
+  firstReceivedMs: 3040,
+  deadLetterSource: 3050,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -1124,6 +1176,8 @@ export interface JobDocumentInit {
   changedIndex?: number | bigint;
   breakerFence?: number | bigint;
   breakerSinceMs?: number | bigint;
+  firstReceivedMs?: number | bigint;
+  deadLetterSource?: string | Uint8Array;
 }
 
 let failuresOfJobDocument = 0;
@@ -1179,6 +1233,8 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.breakerFence !== undefined && init.breakerFence != 0) putInt64OrBigInt(w, 2456, init.breakerFence);
   if (init.breakerSinceMs !== undefined && init.breakerSinceMs != 0) putInt64OrBigInt(w, 2464, init.breakerSinceMs);
   if (init.changedIndex !== undefined && init.changedIndex != 0) putInt64OrBigInt(w, 2880, init.changedIndex);
+  if (init.firstReceivedMs !== undefined && init.firstReceivedMs != 0) putInt64OrBigInt(w, 3040, init.firstReceivedMs);
+  if (init.deadLetterSource !== undefined && init.deadLetterSource.length > 0) putStringOrBytes(w, 3050, init.deadLetterSource);
 }
 
 /** Reads corvo.internal.v1.StepFacts. */
