@@ -26,6 +26,7 @@ import type { NamespaceShards } from "../shards/namespaces.js";
 import { detach } from "../util/uncaught.js";
 import { ActionCall } from "./action-call.js";
 import type { Action, SqsDeps } from "./call.js";
+import { verifySignature } from "./signature.js";
 
 interface EndpointDeps {
   readonly actions: Readonly<Record<string, Action>>;
@@ -43,7 +44,6 @@ interface EndpointDeps {
 
 export class SqsEndpoint {
   private readonly routes: ReadonlyMap<DescMethod, Route>;
-  private signatures: typeof import("./signature.js") | undefined;
 
   constructor(private readonly deps: EndpointDeps) {
     this.routes = new Map(deps.routes.map((route) => [route.method, route]));
@@ -87,8 +87,7 @@ export class SqsEndpoint {
     if (credential !== "none") {
       if (authorization === undefined) throw notSigned();
       const secret = secretAccessKeyOf(guard.directory, keyHash, authorization.accessKeyId);
-      this.signatures ??= await import("./signature.js");
-      await this.signatures.verifySignature(exchange, body, authorization, secret, clock.nowMs());
+      await verifySignature(exchange, body, authorization, secret, clock.nowMs());
     }
 
     if (!Object.hasOwn(actions, name))

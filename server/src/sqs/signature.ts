@@ -1,14 +1,15 @@
-// Verifies AWS Signature Version 4, by signing the request again with AWS's own library. The endpoint loads this module
-// at the first signed request, so that other servers do not pay for the library.
+// Verifies AWS Signature Version 4, by signing the request again with AWS's own library.
 
 import { hash, timingSafeEqual } from "node:crypto";
 import { SqsError, type SqsExchange } from "@corvo/transport";
-import { Sha256 } from "@smithy/core/checksum";
-import { SignatureV4 } from "@smithy/signature-v4";
 import type { AwsAuthorization } from "../auth/aws-credentials.js";
 
 /** As at AWS, the client's clock may differ by this much. So a recorded request can be replayed for this long. */
 const skewMsMax = 15 * 60_000;
+
+const loadLibrary = () => Promise.all([import("@smithy/signature-v4"), import("@smithy/core/checksum")]);
+/** The library takes 10 MB, so it is loaded at the first signed request. */
+let library: Awaited<ReturnType<typeof loadLibrary>> | undefined;
 
 /** Throws unless the owner of `secretAccessKey` has signed this request within the last minutes. */
 export async function verifySignature(
@@ -33,6 +34,7 @@ export async function verifySignature(
   const parameters = new URLSearchParams(search);
   const query = Object.fromEntries([...parameters.keys()].map((name) => [name, parameters.getAll(name)]));
 
+  const [{ SignatureV4 }, { Sha256 }] = (library ??= await loadLibrary());
   const credentials = { accessKeyId, secretAccessKey };
   const signer = new SignatureV4({ service: "sqs", region, credentials, sha256: Sha256, applyChecksum: false });
   const request = { method: "POST", protocol: "", hostname: "", path, query, headers, body };
