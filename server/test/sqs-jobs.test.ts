@@ -42,7 +42,7 @@ test("an expired visibility timeout blames no worker, and isolates no job", asyn
   const metrics = (await server.rest.get("metrics")).text;
   expect(metrics).toContain(`corvo_queue_failed_total{queue="${queue.name}"} 8\n`);
   expect(metrics).toContain(`corvo_queue_lease_expiries_total{queue="${queue.name}"} 0\n`);
-  expect(metrics).not.toMatch(/leases_expiring.* 1\n/);
+  expect(metrics).not.toContain(`kind="leases_expiring",queue="${queue.name}"`);
 });
 
 test("a queue's pause and limits apply", async () => {
