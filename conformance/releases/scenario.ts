@@ -2,7 +2,9 @@
 // releases.system.test.ts finishes the jobs, and has to work for the recordings of earlier releases too.
 import { writeFileSync } from "node:fs";
 import { Undelete } from "@corvo/server";
+import { awsClient } from "../../server/test/aws-client.js";
 import type { TestServer } from "../../server/test/harness.js";
+import { jobIdOf, TestQueue } from "../../server/test/sqs-queue.js";
 import { Api } from "./api.js";
 import { adminPassword } from "./recordings.js";
 import { hourMs, large, withWorker } from "./workflows.js";
@@ -30,6 +32,7 @@ export async function fill(server: TestServer, scratchFile: string): Promise<Sce
   await addFinishedJobs(api, scenario);
   await addLinkedJobs(api, scenario);
   await addWaitingJobs(api, scenario);
+  await addSqsMessages(api, scenario);
   await addRunningJobs(api, scenario);
   for (const id of Object.values(scenario.jobs)) scenario.paths.push(`jobs/${id}`, `jobs/${id}/steps`);
   return scenario;
@@ -190,6 +193,29 @@ async function addWaitingJobs(api: Api, { jobs }: Scenario): Promise<void> {
   jobs.tripping = await api.add("outage");
   await api.take("outage");
   await api.post(`fail/${jobs.tripping}`, { error: "connection refused" });
+}
+
+/** Leaves a dead letter and a message in flight. They are not in `jobs`, because no worker finishes them. */
+async function addSqsMessages(api: Api, { paths }: Scenario): Promise<void> {
+  const { key_hash } = await api.post("auth/keys", { name: "sqs", role: "operator" });
+  const issued = await api.post(`auth/keys/${key_hash}/sqs-credentials`);
+  const sqs = awsClient(api.server.url, {
+    accessKeyId: issued.access_key_id,
+    secretAccessKey: issued.secret_access_key,
+  });
+  const dead = await TestQueue.create(sqs, { FifoQueue: "true" });
+  const settings = { FifoQueue: "true", ContentBasedDeduplication: "true", RedrivePolicy: dead.asTarget(1) };
+  const queue = await TestQueue.create(sqs, settings);
+  await sqs.purgeQueue({ QueueUrl: queue.QueueUrl });
+  const MessageAttributes = { type: { DataType: "String", StringValue: "Order" } };
+  for (const body of ["<deleted/>", "<poison/>", '{ "in" :"flight"}'])
+    paths.push(
+      `jobs/${jobIdOf(await queue.send(body, { MessageGroupId: body.replaceAll(" ", ""), MessageAttributes }))}`,
+    );
+  const [deleted, poison] = await queue.receive({ VisibilityTimeout: 3600 });
+  await queue.delete(deleted);
+  await queue.hide(poison, 0);
+  await queue.receive();
 }
 
 async function addRunningJobs(api: Api, { jobs, leases }: Scenario): Promise<void> {

@@ -32,7 +32,9 @@ test("an expired visibility timeout blames no worker, and isolates no job", asyn
   await queue.send();
   for (let i = 0; i < 4; i++) {
     expect(await queue.receive()).toHaveLength(2);
-    await server.advance(30_001);
+    await server.advance(29_000);
+    expect((await server.rest.get(`jobs/${id}/explain`)).text).toContain("Its lease expires at");
+    await server.advance(1001);
   }
   expect((await server.rest.job(id)).errors[0]).toMatchObject({
     kind: "not_deleted",

@@ -134,7 +134,8 @@ describe("visibility", () => {
     await server.advance(1001);
     expect(await outcomeOf(queue.hide(first, 5))).toBe("400 MessageNotInflight");
     const [second] = await queue.receive({ VisibilityTimeout: 5 });
-    expect(await outcomeOf(queue.hide(first, 0))).toBe("400 MessageNotInflight");
+    expect(await outcomeOf(queue.hide(first, 5))).toBe("400 MessageNotInflight");
+    await queue.hide(first, 0);
     await queue.hide(second, 100);
     await server.advance(99_000);
     expect(await queue.receive()).toEqual([]);
@@ -191,7 +192,7 @@ describe("deleting", () => {
 });
 
 describe("batches", () => {
-  test("each entry has its own result, and the batch is one command", async () => {
+  test("each entry has its own result", async () => {
     const queue = await TestQueue.create(sqs);
     const { QueueUrl } = queue;
     const Entries = ["a", "\0", "c"].map((MessageBody, i) => ({ Id: `m${i}`, MessageBody }));
@@ -208,7 +209,7 @@ describe("batches", () => {
       Successful: [{ Id: "a" }],
       Failed: [{ Id: "x", Code: "ReceiptHandleIsInvalid" }],
     });
-    const changes = receipts.map((entry) => ({ ...entry, VisibilityTimeout: 0 }));
+    const changes = receipts.map((entry) => ({ ...entry, VisibilityTimeout: entry.Id === "c" ? 0 : 5 }));
     expect(await sqs.changeMessageVisibilityBatch({ QueueUrl, Entries: changes })).toMatchObject({
       Successful: [{ Id: "c" }],
       Failed: [{ Id: "x" }, { Id: "a", Code: "AWS.SimpleQueueService.MessageNotInflight" }],

@@ -14,6 +14,7 @@ import type { Worker } from "../core/tables/workers.js";
 import { nameFor, type Tenant } from "../core/tenant.js";
 import { explainHolds } from "./holds.js";
 import { pausablePattern, pausableQueue, pauseIdOf, pauseIdOfQueue, pauseOf } from "./pauses.js";
+import { receivedOverSqs } from "./sqs-leases.js";
 
 function findReasons(subject: ExplainSubject): Reason[] {
   const reasons: Reason[] = [];
@@ -161,7 +162,9 @@ function running({ s, row, id, state, nowMs }: ExplainSubject, found: Reason[]):
   const name = worker === undefined ? "" : textOf(worker.name, 0, worker.idBytes);
   const untilMs = s.jobs.dueMs(row) + s.pausedMs;
   const lastSeenMs = Math.max(worker?.lastSeenMs ?? 0, s.jobs.startedMs(row));
-  const silent = untilMs - nowMs < s.jobs.leaseMs(row) / 3 && nowMs - lastSeenMs > (s.jobs.leaseMs(row) * 2) / 3;
+  const sendsHeartbeats = !s.jobs.hasFlag(row, receivedOverSqs);
+  const thirdMs = s.jobs.leaseMs(row) / 3;
+  const silent = sendsHeartbeats && untilMs - nowMs < thirdMs && nowMs - lastSeenMs > 2 * thirdMs;
   const time = durationText(nowMs - s.jobs.startedMs(row));
   const who = name === "" ? "a worker" : `worker ${name}`;
   found.push({

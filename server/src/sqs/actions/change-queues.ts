@@ -76,7 +76,7 @@ function checkSameAttributes(queue: SqsQueue, given: QueueSettings["attributes"]
 function checkRedrivePolicy(sqs: SqsCall, call: Call, source: string, policy: string | undefined): void {
   const target = redriveOf(policy)?.deadLetterQueue;
   if (target === undefined) return;
-  if (!sqs.may(JobService.method.moveJob)) sqs.as(JobService.method.moveJob);
+  sqs.as(JobService.method.moveJob);
   const reject = (problem: string): never => {
     throw invalidAttribute("RedrivePolicy", `the dead-letter queue ${quoted(target)} ${problem}`);
   };

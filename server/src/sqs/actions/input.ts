@@ -2,6 +2,9 @@
 
 import { SqsError } from "../errors.js";
 
+/** Each attribute of each message is compared with a list of names, so such a list must be short. */
+const namesMax = 1000;
+
 export type Input = Readonly<Record<string, unknown>>;
 
 export function invalidParameter(name: string, rule: string): SqsError {
@@ -43,8 +46,8 @@ export function optionalInteger(input: Input, name: string, min: number, max: nu
 
 export function textList(input: Input, name: string): string[] {
   const value = input[name] ?? [];
-  if (Array.isArray(value) && value.every((item) => typeof item === "string")) return value;
-  throw invalidParameter(name, "use a list of strings");
+  if (Array.isArray(value) && value.length <= namesMax && value.every((item) => typeof item === "string")) return value;
+  throw invalidParameter(name, `use a list of up to ${namesMax} strings`);
 }
 
 /** Returns the entries of a map. PHP writes an empty map as an empty list. */

@@ -40,6 +40,7 @@ const applyReceipts: MessageAction<SqsReceiptInit>["run"] = async ({ deps }, cal
   const response = await submitChecked(deps, call, command);
   if (isRefusal(response)) return onQueue(name, Promise.reject(toRpcError(response)));
   const results: (object | SqsError)[] = receipts.map(() => ({}));
+  if (response.length === 0) return results;
   for (const { index, refusal } of fromBinary(SqsReceiptsResultSchema, response).failures)
     results[index] = refusal
       ? new SqsError("InvalidParameterValue", refusal)

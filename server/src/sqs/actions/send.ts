@@ -80,9 +80,11 @@ function readMessage(entry: Input, queue: SqsQueue): NewMessage {
   checkCharacters(text, "The body");
 
   const systemAttributes = readMessageAttributes(entry, "MessageSystemAttributes");
-  const isText = !text.trimStart().startsWith("{") || checkJson(body, 0, body.length) !== undefined;
+  const isText = !/^\s*\{/.test(text) || checkJson(body, 0, body.length) !== undefined;
   const delaySeconds = optionalInteger(entry, "DelaySeconds", 0, delaySecondsMax);
   const order = isFifo(queue.name) ? fifoOrder(entry, queue, body, delaySeconds) : standardOrder(entry, delaySeconds);
+  const isPlain = !isText && order.id === undefined && attributes.length + systemAttributes.length === 0;
+  const parts = { isText, attributes, traceHeader: traceHeaderIn(systemAttributes), deduplicationId: order.id };
   const job: EnqueueRequestInit = {
     queue: queue.name,
     payloadJson: isText ? JSON.stringify(text) : body,
@@ -93,7 +95,7 @@ function readMessage(entry: Input, queue: SqsQueue): NewMessage {
     // Amazon's default of four days does not apply, so that nobody loses a backlog without having asked for it.
     expireAfterMs: 1000 * Number(queue.attributes.MessageRetentionPeriod ?? 0),
     flow: order.flow,
-    sqsMessage: { isText, attributes, traceHeader: traceHeaderIn(systemAttributes), deduplicationId: order.id },
+    sqsMessage: isPlain ? undefined : parts,
     sqsNeedsQueue: true,
     sqsDeduplicationKey: order.key,
   };

@@ -1,7 +1,7 @@
 // Applies a queue's redrive policy. As in SQS, a job moves when a client would receive it once too often, so a late delete
 // still counts until then.
 
-import { readDocument, updateFacts } from "../../core/document.js";
+import { updateFacts } from "../../core/document.js";
 import type { LeaseCheck } from "../../core/hooks.js";
 import { findQueueNamed } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -13,7 +13,7 @@ import { settingsOf } from "./queues.js";
 
 /** Returns how often a job has been delivered in its present queue. */
 export function receiveCount(s: State, row: number): number {
-  return s.jobs.attempt(row) - readDocument(s, row).attemptsBefore;
+  return s.jobs.attempt(row) - s.job(row).document.attemptsBefore;
 }
 
 export function deadLetterCheck(s: State, queue: Queue): LeaseCheck | undefined {

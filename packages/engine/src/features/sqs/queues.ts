@@ -83,11 +83,12 @@ export function sqsQueueNames(s: State, tenant: Tenant, deadLetterQueue?: string
 }
 
 export function putQueue(s: State, { queue: name, creates, version, settings }: PutSqsQueueCommand) {
-  const refusal = levelRefusal(s) ?? memoryRefusal(s, s.tenant.namespace);
-  if (refusal !== undefined) return refusal;
   const known = findQueueNamed(s, s.tenant, name);
-  if (known === undefined && !creates) return noSuchQueue(name);
   const before = known && settingsOf(s, known);
+  // A full memory must not keep anybody from changing a visibility timeout, which may be what drains it.
+  const refusal = levelRefusal(s) ?? (before ? undefined : memoryRefusal(s, s.tenant.namespace));
+  if (refusal !== undefined) return refusal;
+  if (known === undefined && !creates) return noSuchQueue(name);
   if ((before?.serial ?? 0) !== version)
     return refuse("SETTING_CHANGED", `Another request has changed the queue ${quoted(name)}. Retry the request.`);
   const queue = getOrCreateQueue(s, name);

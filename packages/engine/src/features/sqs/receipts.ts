@@ -25,12 +25,8 @@ import { isWorkflow } from "../../lifecycle/suspension.js";
 import { receiveCount } from "./dead-letters.js";
 import { levelRefusal, noSuchQueue } from "./queues.js";
 
-const reader = new SqsReceiptsCommandReader();
-const emptyAck = new AckBatchItemReader().read(noBytes);
-const emptyUpdate = new HeartbeatJobUpdateReader().read(noBytes);
-
 export function applyReceipts(s: State, c: Command): Refusal | undefined {
-  const r = c.read(reader);
+  const r = c.read(new SqsReceiptsCommandReader());
   const queue = levelRefusal(s) ?? findQueueNamed(s, s.tenant, r.queueBytes) ?? noSuchQueue(r.queue);
   if (isRefusal(queue)) return queue;
   const failures: { index: number; refusal?: string }[] = [];
@@ -40,7 +36,9 @@ export function applyReceipts(s: State, c: Command): Refusal | undefined {
     if (row === -1 && receipt.visibilityTimeout === 0)
       endReportedLease(s, { ...fenceClaim(receipt.fence), jobIdBytes: receipt.jobIdBytes });
     if (receipt.hasVisibilityTimeout) {
-      if (row === -1 || !changeVisibility(s, row, receipt)) failures.push({ index });
+      const isChanged = row !== -1 && changeVisibility(s, row, receipt);
+      // A timeout of 0 asks for the end of the delivery, so it is safe to repeat, like a delete.
+      if (!isChanged && receipt.visibilityTimeout > 0) failures.push({ index });
     } else if (row !== -1) {
       const refusal = complete(s, row);
       if (refusal !== undefined) failures.push({ index, refusal: refusal.message });
@@ -61,6 +59,7 @@ function receivedJob(s: State, queue: Queue, { jobIdBytes, fence }: SqsReceiptRe
 
 function complete(s: State, row: number): Refusal | undefined {
   const state = s.jobs.state(row);
+  const emptyAck = new AckBatchItemReader().read(noBytes);
   if (state === JobState.active) {
     const acknowledged = acknowledge(s, row, emptyAck, commandFlags.absentResult);
     return isRefusal(acknowledged) ? acknowledged : undefined;
@@ -76,7 +75,7 @@ function changeVisibility(s: State, row: number, { fence, visibilityTimeout }: S
   if (s.jobs.state(row) !== JobState.active || s.jobs.fence(row) !== fence) return false;
   recordHeartbeat(s, row);
   if (visibilityTimeout === 0) makeVisible(s, row);
-  else renewLease(s, row, visibilityTimeout * 1000, emptyUpdate);
+  else renewLease(s, row, visibilityTimeout * 1000, new HeartbeatJobUpdateReader().read(noBytes));
   return true;
 }
 
