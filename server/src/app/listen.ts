@@ -140,7 +140,6 @@ export async function listen(
     actions,
     shards: ofShards.map((shard) => shard.sqs),
     namespaces: node.namespaces,
-    routes: published,
     rules,
     metrics: observers.metrics,
   });

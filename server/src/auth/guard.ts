@@ -213,16 +213,15 @@ export class Guard {
   };
 
   /**
-   * Checks the permissions and the rate limit of a call whose principal was not found by `authenticate`. If the method
-   * charges for each item, pass their number, unless the call goes on to the method's route, which counts them.
+   * Checks the permissions and the rate limit of a call whose principal was not found by `authenticate`. `items` is the
+   * cost of a method that charges for each item.
    */
-  permit(call: Call, items?: number): RpcError | undefined {
+  permit(call: Call, items: number): RpcError | undefined {
     const [principal, access] = [principalOf(call)!, this.ruleOf(call)!];
     const header = (name: string) => call.header(name);
     const who = this.lost(principal, undefined) ?? this.authorize(principal, { header, peer: call.peer, access, call });
     if (who instanceof RpcError) return who;
-    if (items === undefined || access.cost === undefined) return undefined;
-    return this.limits.spend(principal, access, items, header, call.peer);
+    return access.cost && this.limits.spend(principal, access, items, header, call.peer);
   }
 
   private decide(

@@ -1,16 +1,7 @@
 // Lets an action of the SQS API call Corvo's methods on behalf of its authenticated caller, and audits what it changes.
 
-import {
-  create,
-  type DescMessage,
-  type DescMethod,
-  type DescMethodUnary,
-  fromBinary,
-  type MessageInitShape,
-  type MessageShape,
-  toBinary,
-} from "@bufbuild/protobuf";
-import type { Call, Route, SqsExchange, UnaryHandler } from "@corvo/transport";
+import type { DescMethod } from "@bufbuild/protobuf";
+import type { Call, SqsExchange } from "@corvo/transport";
 import { denied } from "../auth/permissions.js";
 import type { Principal } from "../auth/principal.js";
 import { type CommandCount, watchChanges } from "../rpc/changes.js";
@@ -18,7 +9,6 @@ import type { Action, SqsCall, SqsDeps } from "./call.js";
 
 export class ActionCall implements SqsCall {
   private readonly audited: { call: Call; queue: string | undefined; count: Readonly<CommandCount> }[] = [];
-  private aborts: AbortController | undefined;
 
   constructor(
     readonly deps: SqsDeps,
@@ -26,7 +16,6 @@ export class ActionCall implements SqsCall {
     readonly region: string,
     private readonly who: Principal,
     private readonly exchange: SqsExchange,
-    private readonly routes: ReadonlyMap<DescMethod, Route>,
   ) {}
 
   /** A client that forges these headers misleads only itself, so they need no trusted proxy. */
@@ -36,41 +25,16 @@ export class ActionCall implements SqsCall {
     return `${given ?? (this.deps.options.tls === undefined ? "http" : "https")}://${header("host") ?? "localhost"}`;
   }
 
-  get signal(): AbortSignal {
-    if (this.aborts === undefined) {
-      const aborts = (this.aborts = new AbortController());
-      this.exchange.onAbort(() => aborts.abort());
-    }
-    return this.aborts.signal;
-  }
-
   as(method: DescMethod, { items = 1, queue }: { items?: number; queue?: string } = {}): Call {
-    const call = this.permitted(method, items);
+    const call = new MethodCall(method, this.who, this.exchange);
+    const refusal = this.deps.guard.permit(call, items);
+    if (refusal !== undefined) throw refusal;
     if (this.deps.guard.ruleOf(call)?.audited) this.audited.push({ call, queue, count: watchChanges(call) });
     return call;
   }
 
   may(method: DescMethod): boolean {
     return denied(this.who, this.deps.guard.ruleOf({ method })!) === undefined;
-  }
-
-  async invoke<I extends DescMessage, O extends DescMessage>(
-    method: DescMethodUnary<I, O>,
-    request: MessageInitShape<I>,
-  ): Promise<MessageShape<O>> {
-    const handler = this.routes.get(method)?.handler as UnaryHandler;
-    const response = await handler.handle(
-      this.permitted(method),
-      toBinary(method.input, create(method.input, request)),
-    );
-    return fromBinary(method.output, response);
-  }
-
-  private permitted(method: DescMethod, items?: number): Call {
-    const call = new MethodCall(method, this.who, this.exchange);
-    const refusal = this.deps.guard.permit(call, items);
-    if (refusal !== undefined) throw refusal;
-    return call;
   }
 
   /**

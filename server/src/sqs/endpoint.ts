@@ -1,7 +1,6 @@
 // Serves the requests of Amazon SQS clients: it authenticates the caller, reads the request, runs the action in the
 // caller's shard, and reports the outcome.
 
-import type { DescMethod } from "@bufbuild/protobuf";
 import type { Clock } from "@corvo/protocol";
 import {
   type Budget,
@@ -10,7 +9,6 @@ import {
   type NodeRequest,
   type NodeResponse,
   type OnError,
-  type Route,
   RpcError,
   SqsError,
   SqsExchange,
@@ -18,7 +16,7 @@ import {
   type TransportLimits,
   toSqsError,
 } from "@corvo/transport";
-import { awsAuthorizationOf, secretAccessKeyOf } from "../auth/aws-credentials.js";
+import { awsAuthorizationOf } from "../auth/aws-credentials.js";
 import { confined } from "../auth/principal.js";
 import type { ForwardRules } from "../forwarding/forward-rules.js";
 import type { Metrics } from "../monitoring/metrics/metrics.js";
@@ -26,14 +24,12 @@ import type { NamespaceShards } from "../shards/namespaces.js";
 import { detach } from "../util/uncaught.js";
 import { ActionCall } from "./action-call.js";
 import type { Action, SqsDeps } from "./call.js";
-import { verifySignature } from "./signature.js";
+import { Signatures } from "./signature.js";
 
 interface EndpointDeps {
   readonly actions: Readonly<Record<string, Action>>;
   readonly shards: readonly SqsDeps[];
   readonly namespaces: NamespaceShards;
-  /** The routes of Corvo's own API, with their authorization. */
-  readonly routes: readonly Route[];
   readonly rules: ForwardRules;
   readonly metrics: Metrics;
   readonly clock: Clock;
@@ -43,10 +39,10 @@ interface EndpointDeps {
 }
 
 export class SqsEndpoint {
-  private readonly routes: ReadonlyMap<DescMethod, Route>;
+  private readonly signatures: Signatures;
 
   constructor(private readonly deps: EndpointDeps) {
-    this.routes = new Map(deps.routes.map((route) => [route.method, route]));
+    this.signatures = new Signatures(deps.shards[0].guard.directory);
   }
 
   /** Serves a request if it comes from an SQS client. Returns whether it did. */
@@ -83,11 +79,9 @@ export class SqsEndpoint {
     const claimed = guard.claimedBy(exchange.header, exchange.peer);
     if (claimed instanceof RpcError) throw authorization === undefined && !guard.directory.open ? notSigned() : claimed;
     const body = await exchange.read(claimed);
-    const { credential, keyHash } = claimed.identity;
-    if (credential !== "none") {
+    if (claimed.identity.credential !== "none") {
       if (authorization === undefined) throw notSigned();
-      const secret = secretAccessKeyOf(guard.directory, keyHash, authorization.accessKeyId);
-      await verifySignature(exchange, body, authorization, secret, clock.nowMs());
+      await this.signatures.verify(exchange, body, authorization, claimed.identity, clock.nowMs());
     }
 
     if (!Object.hasOwn(actions, name))
@@ -98,7 +92,7 @@ export class SqsEndpoint {
     const deps = shards[namespaces.shardOfCaller(who)];
     const region = authorization?.region || "us-east-1";
     // Even an admin of the whole server sees only the queues of its own namespace.
-    return new ActionCall(deps, input, region, confined(who), exchange, this.routes).run(name, actions[name]);
+    return new ActionCall(deps, input, region, confined(who), exchange).run(name, actions[name]);
   }
 }
 
