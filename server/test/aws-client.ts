@@ -12,7 +12,7 @@ export interface Credentials {
 }
 
 /** A server without keys accepts these from a local client. */
-export const anyCredentials: Credentials = { accessKeyId: "any", secretAccessKey: "any" };
+const anyCredentials: Credentials = { accessKeyId: "any", secretAccessKey: "any" };
 
 /** The client does not retry, so that a test sees the first response. */
 export function awsClient(endpoint: string, credentials = anyCredentials, more: SQSClientConfig = {}): SQS {

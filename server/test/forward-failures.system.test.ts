@@ -3,6 +3,7 @@ import { connect } from "node:net";
 import { text as readText } from "node:stream/consumers";
 import { connect as connectSdk } from "@corvo/sdk";
 import { beforeEach, expect, test, vi } from "vitest";
+import { awsClient, outcomeOf } from "./aws-client.js";
 import { cleanUpFromHere, cleanUps } from "./clean-up.js";
 import { clients, type Protocol } from "./harness.js";
 import { member, type NodeState, pair } from "./members.js";
@@ -54,6 +55,18 @@ test.each(losses)("calls go on at the next leader when the first one %s", async 
   follower.cluster.leader = next;
   const made = await Promise.all(calls.map(() => new Rest(next.port).post("enqueue", { queue: "mail" })));
   expect((await Promise.all(calls)).sort()).toEqual(made.map(({ json }) => json.job_id).sort());
+});
+
+test("a client of Amazon SQS gets errors that it retries when the leader is lost", async () => {
+  const sqs = awsClient(follower.clientUrl);
+  const { QueueUrl } = await sqs.createQueue({ QueueName: "mail" });
+  const receiving = outcomeOf(sqs.receiveMessage({ QueueUrl, WaitTimeSeconds: 20 }));
+  await whenWaiting(leader, 1);
+  follower.cluster.leader = undefined;
+  follower.cluster.patienceMs = 10;
+  await leader.leave();
+  expect(await receiving).toBe("500 InternalFailure");
+  expect(await outcomeOf(sqs.listQueues({}))).toBe("503 ServiceUnavailable");
 });
 
 test("a node that does not lead any more sends a call back, and the next leader gets it", async () => {

@@ -10,6 +10,7 @@ import { afterEach, beforeAll, describe, expect, onTestFinished, test } from "vi
 import { until } from "../../conformance/test/cluster/nodes.js";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { admin, as } from "./auth-server.js";
+import { awsClient, outcomeOf, roundTrip, sqsKey } from "./aws-client.js";
 import { CodeqClient, staticToken } from "./codeq-server.js";
 import { Reader } from "./event-reader.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
@@ -138,6 +139,20 @@ describe("any node takes any call", () => {
       // Keys are in shard 0, whose leader is of no use for the namespace's other calls.
       expect((await rest.get("auth/keys")).headers).not.toHaveProperty("corvo-leader");
     });
+  });
+
+  test("from a client of Amazon SQS, whose signature covers the host that it has called", async () => {
+    const { namespace } = await remoteShard();
+    const credentials = await sqsKey(nodes[0].rest, { role: "operator", namespace });
+    const systemClockOffset = clock.nowMs() - Date.now();
+    // A follower reads so large a body only for a caller that it knows.
+    const body = "x".repeat(100_000);
+    for (const node of nodes) {
+      const [url, received] = await roundTrip(awsClient(node.url, credentials, { systemClockOffset }), "sqs", body);
+      expect([new URL(url ?? "").origin, received]).toEqual([node.url, body]);
+      const forged = awsClient(node.url, { ...credentials, secretAccessKey: "wrong" }, { systemClockOffset });
+      expect(await outcomeOf(forged.listQueues({}))).toBe("403 SignatureDoesNotMatch");
+    }
   });
 
   test("and a fetch waits at the shard's leader", async () => {
