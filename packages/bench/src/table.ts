@@ -17,6 +17,7 @@ import { queueRows } from "./rows-of-queues.js";
 import { sdkRows } from "./rows-of-sdks.js";
 import { shardGroup } from "./rows-of-shards.js";
 import { sizeRows } from "./rows-of-size.js";
+import { sqsRow } from "./rows-of-sqs.js";
 import { products, shapes } from "./shapes.js";
 import { type Group, median, type Result, type RowPlan, round, type TableOptions, TestBed } from "./test-bed.js";
 
@@ -103,6 +104,7 @@ export function aloneRows(bed: TestBed, installer: Installer): RowPlan<string>[]
   return [
     ...sizeRows(bed),
     ...queueRows(bed),
+    sqsRow(bed),
     ...largeValueRows(bed),
     ...sdkRows(bed, installer),
     ...cliRows(bed, installer),
