@@ -64,6 +64,7 @@ export function nginxSite(options: ProxyOptions, { listen, servers, certificates
       : `        proxy_pass http://${options.withoutUpstream ? servers[0] : "corvo"};`,
     forwardsHeaders && `        ${module}_set_header Host $http_host;`,
     forwardsHeaders && `        ${module}_set_header X-Forwarded-For $proxy_add_x_forwarded_for;`,
+    forwardsHeaders && `        ${module}_set_header X-Forwarded-Proto $scheme;`,
     "    }",
     "}",
   ]
