@@ -48,7 +48,11 @@ const unary = (protocol: "rest" | "connect", what: "enqueue" | "cycle", concurre
   run: (bed, server) => bed.unary(server, { protocol, what, concurrency }),
 });
 
+/** What an SDK sends for a caller that enqueues one job after the other. */
+const oneCaller = { streams: 1, enqueue: 1, fetch: 0, count: "enqueue" } as const;
+
 const loads: readonly Load[] = [
+  { name: "enqueue, one job a frame, c=1", run: (bed, server) => bed.stream(server, oneCaller) },
   unary("rest", "enqueue", 1),
   unary("rest", "enqueue", 10),
   unary("connect", "enqueue", 1),
@@ -85,6 +89,7 @@ async function compareAll(options: CpuOptions, home: string): Promise<CpuRow[]> 
     options.only.split("|").some((part) => name.toLowerCase().includes(part.toLowerCase()));
   const start: Start = (corvo, name) => ServerProcess.start(corvo, join(home, name), flags);
   const rows = await compareLoads(bed, options, home, loads.filter(wanted));
+  if (options.nodes === 1 && wanted({ name: firstCallsName })) rows.push(await compareFirstCalls(bed, options, start));
   if (options.nodes === 1 && (wanted({ name: restartName }) || wanted({ name: memoryName })))
     rows.push(...(await compareSize(bed, options, start)).filter(wanted));
   return rows;
@@ -184,6 +189,30 @@ async function compareLoad(
     pairs.push(us);
   }
   return { pairs, errors };
+}
+
+const firstCalls = 5_000;
+const firstCallsName = "the first 5,000 enqueues of a new server, all threads";
+
+/** Measures servers whose code V8 has not compiled yet. The compiler's threads are a large part of that cost. */
+async function compareFirstCalls(bed: TestBed, { before, after, runs }: CpuOptions, start: Start): Promise<CpuRow> {
+  const row: CpuRow = { name: firstCallsName, unit: "µs", pairs: [], errors: 0 };
+  for (let run = 0; run < runs; run++) {
+    const us: Pair = [0, 0];
+    for (const side of run % 2 === 0 ? ([0, 1] as const) : ([1, 0] as const)) {
+      const server = await start([before, after][side], `first-${run}-${side}`);
+      try {
+        await server.idle();
+        const beforeMs = server.cpuMs("all");
+        row.errors += (await bed.fill(server, firstCalls, oneCaller)).errors;
+        us[side] = ((server.cpuMs("all") - beforeMs) * 1000) / firstCalls;
+      } finally {
+        await server.stop();
+      }
+    }
+    row.pairs.push(us);
+  }
+  return row;
 }
 
 const memoryName = "memory of a pending job of 200 bytes";

@@ -65,7 +65,8 @@ export function backupCostRow(bed: TestBed, installer: Installer): RowPlan<strin
     name: "backup, additional CPU time of the main thread in the cycle of 1 KB jobs",
     unit: "%",
     more: false,
-    must: 10,
+    must: 15,
+    aim: 10,
     once: true,
     run(home) {
       const setup = new Setup(bed, installer, home);

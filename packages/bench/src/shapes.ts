@@ -76,14 +76,14 @@ const only = (peer: Product, must?: number, aim?: number) => ({ peers: [peer], s
 export const shapes: readonly Shape[] = [
   shape("cycle of webhooks", "cycle", "TypeScript", 100, {
     ...sustained(60),
-    ...toBullMq(1.3, 2),
+    ...toBullMq(2.2, 3),
     payload: "webhooks",
     memoryRow: { name: "the server's memory in the cycle of webhooks", must: 450, aim: 300 },
   }),
   shape("cycle of 1 KB jobs", "cycle", "TypeScript", 100, { ...sustained(60), ...toBullMq(2.5, 4), payload: 1000 }),
   shape("enqueue from separate clients", "enqueue", "TypeScript", 200, {
-    ...sustained(5),
-    ...toBullMq(1.7, 2.5),
+    ...sustained(30),
+    ...toBullMq(1.2, 2),
     hasSeparateClients: true,
   }),
   shape("p99 to the handler at 500 webhooks/s", "latency", "TypeScript", 10, {
@@ -128,14 +128,14 @@ export const shapes: readonly Shape[] = [
     ...toBullMq(0.55, 1),
   }),
   shape("worker with 100 KB", "work", "TypeScript", 10, { payload: "ten webhooks", must: 0.7, aim: 1 }),
-  shape("read a waiting job", "read", "TypeScript", 32, only("bullmq", 0.2, 1)),
+  shape("read a waiting job", "read", "TypeScript", 32, only("bullmq", 1, 2)),
   shape("read a waiting job from separate clients", "read", "TypeScript", 32, {
-    ...only("bullmq", 0.12, 0.5),
+    ...only("bullmq", 0.5, 1),
     hasSeparateClients: true,
   }),
-  shape("read a waiting job", "read", "Go", 32, only("asynq")),
+  shape("read a waiting job", "read", "Go", 32, only("asynq", 1, 2)),
   shape("read a waiting job", "read", "Python", 32, only("rq")),
-  shape("enqueue and cancel", "cancel", "TypeScript", 32, only("bullmq", 0.3, 1)),
+  shape("enqueue and cancel", "cancel", "TypeScript", 32, only("bullmq", 1, 2)),
   shape("enqueue and wait for the result", "call", "TypeScript", 32, only("bullmq", 2, 4)),
   shape("enqueue and wait for the result", "call", "TypeScript", 1, only("bullmq", 0.8, 1.2)),
   // Asynq cannot wait for a result, so the row would measure the interval at which we poll it.

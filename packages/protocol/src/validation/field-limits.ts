@@ -1,6 +1,7 @@
 // Checks a decoded request against the options of its fields, which the API reference and the OpenAPI document also
 // show. Hot requests are not decoded, and use the generated checks instead.
 import type { DescEnum, DescField, DescMessage, Message } from "@bufbuild/protobuf";
+import { nothing } from "@corvo/gen/corvo/fast/runtime.js";
 import { noRules, type Rules } from "@corvo/gen/corvo/field-rules.js";
 import { lowerAscii } from "../ascii.js";
 import { alternatives, choiceViolation, listViolation, numberViolation, textViolation } from "./fields.js";
@@ -53,7 +54,7 @@ export class FieldLimits {
     if (field.message !== undefined) return this.fault(field.message, value as Message, logged);
     if (typeof value === "string") {
       if (logged === undefined) return characterViolation(value, rules);
-      const bytes = Buffer.from(value);
+      const bytes = value === "" ? nothing : Buffer.from(value);
       return textViolation(bytes, 0, bytes.length, "", rules, logged);
     }
     if (typeof value !== "number" && typeof value !== "bigint") return undefined;
