@@ -168,7 +168,7 @@ export class Comparison {
     const queue = `bench_${++this.queues}`;
     const expectStored = async (jobs: number) => expectJobs("stored", (await client.ask({ do: "count" })).jobs, jobs);
     const payloads = payloadsOf(shape.payload);
-    await client.ask({ do: "open", queue, payloads });
+    await client.ask({ do: "open", queue, payloads, isEncrypted: product !== "plain" && shape.isEncrypted });
     const greetings = shape.hasSeparateClients ? (await client.ask({ do: "connect", concurrency })).jobs : 0;
     if (load === "work") {
       const batch = Math.min(100, Math.ceil(200_000 / payloads[0].length));

@@ -23,7 +23,7 @@ export interface Installer {
 
 export type Command =
   /** Chooses the queue of the following commands, and the payloads, as JSON, that they use one after another. */
-  | { do: "open"; queue: string; payloads: string[] }
+  | { do: "open"; queue: string; payloads: string[]; isEncrypted?: boolean }
   /** Gives each caller of `enqueue` or `read` its own client, which adds one job to open its connection. TypeScript only. */
   | { do: "connect"; concurrency: number }
   /**

@@ -5,6 +5,7 @@ export const products = {
   corvo: { name: "Corvo", client: "corvo", server: "corvo" },
   /** The server and the SDKs of the checkout that `--against` names. */
   baseline: { name: "the other checkout", client: "corvo", server: "baseline" },
+  plain: { name: "Corvo without a codec", client: "corvo", server: "corvo" },
   bullmq: { name: "BullMQ", client: "bullmq", server: "redis" },
   /** Redis can lose acknowledged jobs with this setting, so it is shown but never counts for a ratio. */
   everysec: { name: "BullMQ (everysec)", client: "bullmq", server: "redis-everysec" },
@@ -33,6 +34,8 @@ export interface Shape {
   hasSeparateClients?: boolean;
   /** If it is true, Corvo is the broker of the same Celery worker that its peer uses. */
   usesCelery?: boolean;
+  /** If it is true, the clients of Corvo encrypt their values. TypeScript only. */
+  isEncrypted?: boolean;
   payload: PayloadKind;
   /** The number of jobs in one call. */
   batch: number;
@@ -98,6 +101,13 @@ export const shapes: readonly Shape[] = [
     ...toBullMq(1.5, 2),
     perSecond: 100,
     syncDelayMs: 2,
+  }),
+  shape("cycle of encrypted 1 KB jobs", "cycle", "TypeScript", 100, {
+    ...only("plain", 0.6),
+    seconds: 5,
+    runs: 3,
+    payload: 1000,
+    isEncrypted: true,
   }),
   shape("enqueue", "enqueue", "TypeScript", 1, toBullMq(0.8, 1.1)),
   shape("enqueue", "enqueue", "TypeScript", 10, { must: 1.5, aim: 2 }),

@@ -1,12 +1,18 @@
-import { connect, Worker } from "@corvo/sdk";
+import * as sdk from "@corvo/sdk";
 import { finished, serve } from "./loads.mjs";
+
+// An older checkout has no `encryption`, so it cannot be imported by name.
+const { connect, encryption, Worker } = sdk;
+const key = Buffer.alloc(32, 1);
 
 // With every product, the producer and the worker have separate connections, as they would in separate processes.
 const options = { url: process.env.BENCH_SERVER };
-const [producer, consumer] = [connect(options), connect(options)];
+const plain = [connect(options), connect(options)];
+const encrypting = () => connect({ ...options, codec: encryption({ keyId: () => "bench", key: () => key }) });
+let encrypted;
 const reader = (client) => async (id) => (await client.job(id)).payload;
 
-await serve((name) => ({
+const queueOf = (name, [producer, consumer]) => ({
   connect() {
     const client = connect(options);
     return { add: (payload) => client.enqueue(name, payload), read: reader(client), close: () => client.close() };
@@ -38,4 +44,8 @@ await serve((name) => ({
     return pending + active + retrying + dead;
   },
   close() {},
-}));
+});
+
+await serve((name, { isEncrypted }) =>
+  queueOf(name, isEncrypted ? (encrypted ??= [encrypting(), encrypting()]) : plain),
+);

@@ -28,7 +28,7 @@ export async function serve(openQueue) {
   const commands = {
     async open(command) {
       payloads = command.payloads.map((text) => JSON.parse(text));
-      queue = await openQueue(command.queue);
+      queue = await openQueue(command.queue, command);
     },
     async connect({ concurrency }) {
       while (producers.length < concurrency) producers.push(await queue.connect());
