@@ -66,7 +66,7 @@ it("tells somebody with an application's key which role the live pages need", as
   }
 });
 
-it("assigns a custom role to a key, and removes it", async () => {
+it("assigns a custom role to a key, removes it, and shows the key's credentials for SQS", async () => {
   const { page, keys } = await openKeys(async (post) => {
     await post("auth/keys", { name: "shop", role: "app" });
     await post("auth/roles", { name: "pauser", permissions: [{ resource: "queues", actions: ["pause"] }] });
@@ -81,6 +81,9 @@ it("assigns a custom role to a key, and removes it", async () => {
   await choose(page, "shop", "Remove the role pauser");
   await page.getByRole("cell", { name: "app", exact: true }).waitFor();
   expect(JSON.stringify(await keys())).not.toContain("pauser");
+  await choose(page, "shop", "SQS credentials");
+  await page.getByRole("button", { name: "Show credentials" }).click();
+  await page.getByText(/^AWS_SECRET_ACCESS_KEY=\w{40}$/).waitFor();
 });
 
 it("creates one key with an expiry if the button is pressed again after a lost response", async () => {

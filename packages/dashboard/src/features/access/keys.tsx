@@ -18,9 +18,10 @@ import { useQueryParameter } from "../../router/location.js";
 import { clock, msOf } from "../../words/time.js";
 import { AssignDialog } from "./assign-dialog.js";
 import { KeyDialog } from "./key-dialog.js";
+import { SqsDialog } from "./sqs-dialog.js";
 import { AccessTabs } from "./tabs.js";
 
-const { listApiKeys, setApiKey, deleteApiKey, assignRole, unassignRole } = AuthService.method;
+const { listApiKeys, setApiKey, deleteApiKey, assignRole, unassignRole, issueSqsCredentials } = AuthService.method;
 const revoke = ({ keyHash }: ApiKey) =>
   call(deleteApiKey, { keyHash }, corvo("key", "revoke", keyHash, ...flag("y", true)));
 /** Two keys can have the same name, so each is shown with the start of its hash. */
@@ -34,6 +35,7 @@ export default function KeysPage() {
   const [adds, setAdds] = useQueryParameter("new");
   const [toDelete, setToDelete] = useState<ApiKey>();
   const [toAssign, setToAssign] = useState<ApiKey>();
+  const [forSqs, setForSqs] = useState<ApiKey>();
   const act = useAct();
   return (
     <>
@@ -72,7 +74,12 @@ export default function KeysPage() {
                   quiet: true,
                   className: "row-more",
                   cell: (key) => (
-                    <Actions apiKey={key} onAssign={() => setToAssign(key)} onDelete={() => setToDelete(key)} />
+                    <Actions
+                      apiKey={key}
+                      onAssign={() => setToAssign(key)}
+                      onSqs={() => setForSqs(key)}
+                      onDelete={() => setToDelete(key)}
+                    />
                   ),
                 },
               ]}
@@ -88,6 +95,7 @@ export default function KeysPage() {
           onClose={() => setToAssign(undefined)}
         />
       )}
+      {forSqs && <SqsDialog apiKey={forSqs} onClose={() => setForSqs(undefined)} />}
       {toDelete && (
         <DestroyDialog
           name={toDelete.name}
@@ -146,7 +154,14 @@ function Status({ apiKey: { enabled, expiresAt } }: { apiKey: ApiKey }) {
   );
 }
 
-function Actions({ apiKey, onAssign, onDelete }: { apiKey: ApiKey; onAssign(): void; onDelete(): void }) {
+interface ActionsProps {
+  apiKey: ApiKey;
+  onAssign(): void;
+  onSqs(): void;
+  onDelete(): void;
+}
+
+function Actions({ apiKey, onAssign, onSqs, onDelete }: ActionsProps) {
   const act = useAct();
   const { keyHash, name } = apiKey;
   const removal = (role: string): MenuItem => {
@@ -162,6 +177,7 @@ function Actions({ apiKey, onAssign, onDelete }: { apiKey: ApiKey; onAssign(): v
   const items: MenuItem[] = [
     { label: "Assign a role", icon: "plus", method: assignRole, act: onAssign },
     ...apiKey.roles.map(removal),
+    { label: "SQS credentials", icon: "lock", method: issueSqsCredentials, act: onSqs },
     { label: "Delete", icon: "trash", call: revoke(apiKey), hint: shortHash(apiKey), act: onDelete },
   ];
   return <Menu kind="quiet" icon="more" label={`Actions for ${apiKey.name}`} items={items} />;
