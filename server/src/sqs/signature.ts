@@ -66,7 +66,8 @@ export class Signatures {
     const headers = signedHeaders.map((name) => [name, header(name === ":authority" ? "host" : name) ?? ""]);
     const request = library.canonicalRequest(url, Object.fromEntries(headers), hash("sha256", body));
     const signedText = `AWS4-HMAC-SHA256\n${time}\n${scope}\n${hash("sha256", request)}`;
-    if (!timingSafeEqual(createHmac("sha256", key.bytes).update(signedText).digest(), Buffer.from(signature, "hex")))
+    const expected = createHmac("sha256", key.bytes).update(signedText).digest("hex");
+    if (!timingSafeEqual(Buffer.from(expected), Buffer.from(signature)))
       throw new SqsError(
         "SignatureDoesNotMatch",
         `The signature does not match the request. Check the secret access key. A proxy must not change the Host header or the path, which arrived as "${header("host")}" and "${url}".`,
