@@ -65,6 +65,8 @@ interface Skipping {
 export const redisServer = (context: Skipping): Promise<string> =>
   findProgram(context, ["redis-server", "--version"], "redis-server=8");
 
+export const php = (context: Skipping): Promise<string> => findProgram(context, ["php", "--version"], "php=8.5");
+
 export const seaweedFs = (context: TestContext): Promise<string> =>
   findProgram(context, ["weed", "version"], "seaweedfs=4.18");
 

@@ -1,0 +1,10 @@
+<?php
+
+namespace App;
+
+final readonly class SendInvoice
+{
+    public function __construct(public int $order)
+    {
+    }
+}
