@@ -26,6 +26,11 @@ test("search and Corvo's workers read a body as a payload, and an SQS client rea
   expect(await queue.bodies()).toEqual(['{"a":[1]}', '"text"']);
 });
 
+test("no producer can store a message that would break a receive", async () => {
+  const enqueued = server.rpc.worker.enqueue({ queue: "malformed", sqsMessage: Uint8Array.of(0x12, 2, 0x0a, 9) });
+  await expect(enqueued).rejects.toThrow("invalid_argument");
+});
+
 test("an expired visibility timeout blames no worker, and isolates no job", async () => {
   const queue = await TestQueue.create(sqs);
   const id = jobIdOf(await queue.send());
@@ -68,7 +73,7 @@ test("a queue's pause and limits apply", async () => {
 test.each(["archive", "json"])("a backup in the format %s keeps messages whole", async (format) => {
   const source = await serve();
   const queue = await TestQueue.create(awsClient(source.url), { FifoQueue: "true", VisibilityTimeout: "5" });
-  const MessageAttributes = { type: { DataType: "String", StringValue: "Order" } };
+  const MessageAttributes = { type: { DataType: "String", StringValue: "Order".repeat(5000) } };
   // An export has the payload as a JSON value, which cannot have whitespace around it.
   const bodies = ['{ "a" :1.0}', "<é>\n", format === "json" ? '{\n"b": 2}' : ' {\n"b": 2}\n'];
   for (const [i, body] of bodies.entries()) {

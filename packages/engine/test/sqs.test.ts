@@ -58,7 +58,7 @@ test("random commands keep the invariants, and no receipt ends a worker's lease"
   }
   function receive(): void {
     const jobs = fetch(dice.below(3));
-    if (jobs.some((one) => one.sqs?.deadLetterSource)) seen.add("dead letter");
+    if (jobs.some((one) => fromBinary(sqs.SqsDeliverySchema, one.sqs).deadLetterSource)) seen.add("dead letter");
     receipts.push(...jobs);
   }
   function useReceipt(): void {

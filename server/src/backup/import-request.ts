@@ -157,7 +157,8 @@ function copiedOptionsOf(fields: JsonFields): JobRequest {
   for (const { name, localName } of copiedOptions) {
     const value = fields.given(name);
     if (value === undefined) continue;
-    const json = value.parsed(optionBytesMax) as JsonValue;
+    // The attributes of an SQS message can be as large as its body.
+    const json = value.parsed(name === "sqs_message" ? limits.messageBytesMax : optionBytesMax) as JsonValue;
     try {
       options[localName] = (fromJson(EnqueueRequestSchema, withProtoFlow({ [name]: json })) as Record<string, unknown>)[
         localName

@@ -22,6 +22,7 @@ export const readMessages = [
   "corvo.internal.v1.JobFailure",
   "corvo.internal.v1.LogEntry",
   "corvo.internal.v1.OutputTail",
+  "corvo.internal.v1.SqsDelivery",
   "corvo.internal.v1.SqsReceiptsCommand",
   "corvo.internal.v1.StepFacts",
   "corvo.internal.v1.StoredUndo",

@@ -909,8 +909,8 @@ type EnqueueRequest struct {
 	// The longest time in milliseconds that one attempt may run, up to a day. The worker is then asked to stop. A result
 	// still completes the job, until the attempt fails after the worker's `stop_grace_ms`. The default is no limit.
 	TimeLimitMs int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
-	// What an Amazon SQS client has sent with the message's body. The SQS endpoint sets this field.
-	SqsMessage *SqsMessage `protobuf:"bytes,380,opt,name=sqs_message,json=sqsMessage,proto3" json:"sqs_message,omitempty"`
+	// What an Amazon SQS client has sent with the message's body, in the server's own format. The SQS endpoint sets this field.
+	SqsMessage []byte `protobuf:"bytes,380,opt,name=sqs_message,json=sqsMessage,proto3,oneof" json:"sqs_message,omitempty"`
 	// Rejects the job if its queue does not exist. The SQS endpoint sets this field.
 	SqsNeedsQueue bool `protobuf:"varint,381,opt,name=sqs_needs_queue,json=sqsNeedsQueue,proto3" json:"sqs_needs_queue,omitempty"`
 	// For five minutes, another request with this key and the same queue returns this job. The SQS endpoint sets this field.
@@ -1250,7 +1250,7 @@ func (x *EnqueueRequest) GetTimeLimitMs() int64 {
 	return 0
 }
 
-func (x *EnqueueRequest) GetSqsMessage() *SqsMessage {
+func (x *EnqueueRequest) GetSqsMessage() []byte {
 	if x != nil {
 		return x.SqsMessage
 	}
@@ -2523,8 +2523,8 @@ type FetchBatchJob struct {
 	// The job's options that a handler gets and that have no field of their own here, such as `priority`. It is not set
 	// if the job has none of them.
 	Options *EnqueueRequest `protobuf:"bytes,315,opt,name=options,proto3" json:"options,omitempty"`
-	// What only an Amazon SQS client needs. It is set if the fetch has `sqs_visibility_timeout`.
-	Sqs           *SqsDelivery `protobuf:"bytes,380,opt,name=sqs,proto3" json:"sqs,omitempty"`
+	// What only an Amazon SQS client needs, in the server's own format. It is set if the fetch has `sqs_visibility_timeout`.
+	Sqs           []byte `protobuf:"bytes,380,opt,name=sqs,proto3,oneof" json:"sqs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2748,7 +2748,7 @@ func (x *FetchBatchJob) GetOptions() *EnqueueRequest {
 	return nil
 }
 
-func (x *FetchBatchJob) GetSqs() *SqsDelivery {
+func (x *FetchBatchJob) GetSqs() []byte {
 	if x != nil {
 		return x.Sqs
 	}
@@ -6175,207 +6175,6 @@ func (x *BatchCounts) GetDeleted() uint32 {
 	return 0
 }
 
-// The parts of an Amazon SQS message other than its body and its group.
-type SqsMessage struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Whether the body is not a JSON object. The job's payload is then a JSON string that contains the body.
-	IsText bool `protobuf:"varint,1,opt,name=is_text,json=isText,proto3" json:"is_text,omitempty"`
-	// The message's attributes, in the order of their names.
-	Attributes []*SqsAttribute `protobuf:"bytes,2,rep,name=attributes,proto3" json:"attributes,omitempty"`
-	// The system attribute `AWSTraceHeader`.
-	TraceHeader string `protobuf:"bytes,3,opt,name=trace_header,json=traceHeader,proto3" json:"trace_header,omitempty"`
-	// The `MessageDeduplicationId` of a message in a FIFO queue.
-	DeduplicationId string `protobuf:"bytes,4,opt,name=deduplication_id,json=deduplicationId,proto3" json:"deduplication_id,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
-}
-
-func (x *SqsMessage) Reset() {
-	*x = SqsMessage{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[51]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *SqsMessage) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*SqsMessage) ProtoMessage() {}
-
-func (x *SqsMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[51]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use SqsMessage.ProtoReflect.Descriptor instead.
-func (*SqsMessage) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{51}
-}
-
-func (x *SqsMessage) GetIsText() bool {
-	if x != nil {
-		return x.IsText
-	}
-	return false
-}
-
-func (x *SqsMessage) GetAttributes() []*SqsAttribute {
-	if x != nil {
-		return x.Attributes
-	}
-	return nil
-}
-
-func (x *SqsMessage) GetTraceHeader() string {
-	if x != nil {
-		return x.TraceHeader
-	}
-	return ""
-}
-
-func (x *SqsMessage) GetDeduplicationId() string {
-	if x != nil {
-		return x.DeduplicationId
-	}
-	return ""
-}
-
-// An attribute of an Amazon SQS message.
-type SqsAttribute struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The attribute's name.
-	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// `String`, `Number` or `Binary`, which a dot and a label can follow.
-	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
-	// The value, which is UTF-8 unless the type is `Binary`.
-	Value         []byte `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *SqsAttribute) Reset() {
-	*x = SqsAttribute{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[52]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *SqsAttribute) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*SqsAttribute) ProtoMessage() {}
-
-func (x *SqsAttribute) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[52]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use SqsAttribute.ProtoReflect.Descriptor instead.
-func (*SqsAttribute) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{52}
-}
-
-func (x *SqsAttribute) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *SqsAttribute) GetType() string {
-	if x != nil {
-		return x.Type
-	}
-	return ""
-}
-
-func (x *SqsAttribute) GetValue() []byte {
-	if x != nil {
-		return x.Value
-	}
-	return nil
-}
-
-// What an Amazon SQS client gets with a job.
-type SqsDelivery struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The job's `sqs_message`, if it has one.
-	Message *SqsMessage `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
-	// When the job was first delivered, in Unix milliseconds.
-	FirstReceivedMs uint64 `protobuf:"varint,2,opt,name=first_received_ms,json=firstReceivedMs,proto3" json:"first_received_ms,omitempty"`
-	// The queue whose redrive policy has moved the job to its present queue, if any.
-	DeadLetterSource string `protobuf:"bytes,3,opt,name=dead_letter_source,json=deadLetterSource,proto3" json:"dead_letter_source,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
-}
-
-func (x *SqsDelivery) Reset() {
-	*x = SqsDelivery{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[53]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *SqsDelivery) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*SqsDelivery) ProtoMessage() {}
-
-func (x *SqsDelivery) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[53]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use SqsDelivery.ProtoReflect.Descriptor instead.
-func (*SqsDelivery) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{53}
-}
-
-func (x *SqsDelivery) GetMessage() *SqsMessage {
-	if x != nil {
-		return x.Message
-	}
-	return nil
-}
-
-func (x *SqsDelivery) GetFirstReceivedMs() uint64 {
-	if x != nil {
-		return x.FirstReceivedMs
-	}
-	return 0
-}
-
-func (x *SqsDelivery) GetDeadLetterSource() string {
-	if x != nil {
-		return x.DeadLetterSource
-	}
-	return ""
-}
-
 var File_corvo_v1_worker_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_worker_proto_rawDesc = "" +
@@ -6483,13 +6282,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x1bignore_missing_dependencies\x18\x89\x01 \x01(\bR\x19ignoreMissingDependencies\x124\n" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x0f\x8a\xb5\x18\vP\x01\xd8\x13\x01\xe8\x13\x01\xf0\x13\x01R\x04flow\x12X\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B3\x8a\xb5\x18/2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
-	"time_limit\xd8\x13\x01\xe0\x13\x01\xe8\x13\x01\xf0\x13\x01R\vtimeLimitMs\x12C\n" +
-	"\vsqs_message\x18\xfc\x02 \x01(\v2\x14.corvo.v1.SqsMessageB\v\x8a\xb5\x18\a \x01P\x01\xf8\x02\x02R\n" +
-	"sqsMessage\x122\n" +
+	"time_limit\xd8\x13\x01\xe0\x13\x01\xe8\x13\x01\xf0\x13\x01R\vtimeLimitMs\x123\n" +
+	"\vsqs_message\x18\xfc\x02 \x01(\fB\f\x8a\xb5\x18\b \x01\xf8\x02\x02\xf0\x15\x01H\x02R\n" +
+	"sqsMessage\x88\x01\x01\x122\n" +
 	"\x0fsqs_needs_queue\x18\xfd\x02 \x01(\bB\t\x8a\xb5\x18\x05 \x01\xf8\x02\x02R\rsqsNeedsQueue\x12A\n" +
 	"\x15sqs_deduplication_key\x18\xfe\x02 \x01(\tB\f\x8a\xb5\x18\b \x01`\x81\x02\xf8\x02\x02R\x13sqsDeduplicationKey:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
 	"\f_max_retriesB\r\n" +
-	"\v_chain_step\"\x93\x02\n" +
+	"\v_chain_stepB\x0e\n" +
+	"\f_sqs_message\"\x93\x02\n" +
 	"\x0fEnqueueResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12/\n" +
@@ -6606,7 +6406,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x16sqs_visibility_timeout\x18\xfc\x02 \x01(\rB\x15\x8a\xb5\x18\x11 \x012\x01sy\x00\x00\x00\x00\x00\x18\xe5@\xf8\x02\x02H\x02R\x14sqsVisibilityTimeout\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x10\n" +
 	"\x0e_stop_grace_msB\x19\n" +
-	"\x17_sqs_visibility_timeout\"\xe0\b\n" +
+	"\x17_sqs_visibility_timeout\"\xd6\b\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12+\n" +
@@ -6639,8 +6439,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing\x12\x1e\n" +
 	"\n" +
 	"stable_key\x18\x9b\x01 \x01(\tR\tstableKey\x123\n" +
-	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptions\x120\n" +
-	"\x03sqs\x18\xfc\x02 \x01(\v2\x15.corvo.v1.SqsDeliveryB\x06\x8a\xb5\x18\x02 \x01R\x03sqs:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
+	"\aoptions\x18\xbb\x02 \x01(\v2\x18.corvo.v1.EnqueueRequestR\aoptions\x12\x1e\n" +
+	"\x03sqs\x18\xfc\x02 \x01(\fB\x06\x8a\xb5\x18\x02 \x01H\x00R\x03sqs\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\x06\n" +
+	"\x04_sqs\"Q\n" +
 	"\x12FetchBatchResponse\x123\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x17.corvo.v1.FetchBatchJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs:\x06\x9a\xb5\x18\x02\b\x01\"\xab\x02\n" +
 	"\vUsageReport\x12!\n" +
@@ -6954,24 +6755,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\tsucceeded\x18\x02 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\tsucceeded\x12\x1e\n" +
 	"\x06failed\x18\x03 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x06failed\x12$\n" +
 	"\tcancelled\x18\x04 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\tcancelled\x12 \n" +
-	"\adeleted\x18\x05 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted:\x06\x9a\xb5\x18\x02\b\x01\"\xd0\x01\n" +
-	"\n" +
-	"SqsMessage\x12\x17\n" +
-	"\ais_text\x18\x01 \x01(\bR\x06isText\x12A\n" +
-	"\n" +
-	"attributes\x18\x02 \x03(\v2\x16.corvo.v1.SqsAttributeB\t\x8a\xb5\x18\x05h\n" +
-	"\xf0\x15\x01R\n" +
-	"attributes\x12*\n" +
-	"\ftrace_header\x18\x03 \x01(\tB\a\x8a\xb5\x18\x03`\x80\bR\vtraceHeader\x122\n" +
-	"\x10deduplication_id\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x0fdeduplicationId:\x06\x9a\xb5\x18\x02\b\x01\"f\n" +
-	"\fSqsAttribute\x12\x1b\n" +
-	"\x04name\x18\x01 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x02R\x04name\x12\x1b\n" +
-	"\x04type\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x02R\x04type\x12\x14\n" +
-	"\x05value\x18\x03 \x01(\fR\x05value:\x06\x9a\xb5\x18\x02\b\x01\"\xa9\x01\n" +
-	"\vSqsDelivery\x12.\n" +
-	"\amessage\x18\x01 \x01(\v2\x14.corvo.v1.SqsMessageR\amessage\x124\n" +
-	"\x11first_received_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x0ffirstReceivedMs\x12,\n" +
-	"\x12dead_letter_source\x18\x03 \x01(\tR\x10deadLetterSource:\x06\x9a\xb5\x18\x02\b\x01*\xc5\x01\n" +
+	"\adeleted\x18\x05 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted:\x06\x9a\xb5\x18\x02\b\x01*\xc5\x01\n" +
 	"\x0eEnqueueOutcome\x12\x1f\n" +
 	"\x1bENQUEUE_OUTCOME_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17ENQUEUE_OUTCOME_PENDING\x10\x01\x12\x1d\n" +
@@ -7049,7 +6833,7 @@ func file_corvo_v1_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
 var file_corvo_v1_worker_proto_goTypes = []any{
 	(EnqueueOutcome)(0),             // 0: corvo.v1.EnqueueOutcome
 	(AckOutcome)(0),                 // 1: corvo.v1.AckOutcome
@@ -7106,14 +6890,11 @@ var file_corvo_v1_worker_proto_goTypes = []any{
 	(*SettingConflict)(nil),         // 52: corvo.v1.SettingConflict
 	(*JobBatch)(nil),                // 53: corvo.v1.JobBatch
 	(*BatchCounts)(nil),             // 54: corvo.v1.BatchCounts
-	(*SqsMessage)(nil),              // 55: corvo.v1.SqsMessage
-	(*SqsAttribute)(nil),            // 56: corvo.v1.SqsAttribute
-	(*SqsDelivery)(nil),             // 57: corvo.v1.SqsDelivery
-	nil,                             // 58: corvo.v1.HeartbeatRequest.JobsEntry
-	nil,                             // 59: corvo.v1.HeartbeatResponse.JobsEntry
-	(*Flow)(nil),                    // 60: corvo.v1.Flow
-	(*timestamppb.Timestamp)(nil),   // 61: google.protobuf.Timestamp
-	(*LimitReport)(nil),             // 62: corvo.v1.LimitReport
+	nil,                             // 55: corvo.v1.HeartbeatRequest.JobsEntry
+	nil,                             // 56: corvo.v1.HeartbeatResponse.JobsEntry
+	(*Flow)(nil),                    // 57: corvo.v1.Flow
+	(*timestamppb.Timestamp)(nil),   // 58: google.protobuf.Timestamp
+	(*LimitReport)(nil),             // 59: corvo.v1.LimitReport
 }
 var file_corvo_v1_worker_proto_depIdxs = []int32{
 	7,  // 0: corvo.v1.Chain.steps:type_name -> corvo.v1.ChainStep
@@ -7121,109 +6902,105 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	7,  // 2: corvo.v1.Chain.on_exit:type_name -> corvo.v1.ChainStep
 	8,  // 3: corvo.v1.ChainStep.options:type_name -> corvo.v1.JobOptions
 	4,  // 4: corvo.v1.JobOptions.agent:type_name -> corvo.v1.AgentConfig
-	60, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
+	57, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
 	4,  // 6: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
-	61, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	58, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
 	53, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
 	6,  // 9: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
-	60, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
-	55, // 11: corvo.v1.EnqueueRequest.sqs_message:type_name -> corvo.v1.SqsMessage
-	14, // 12: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
-	9,  // 13: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	12, // 14: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
-	8,  // 15: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
-	14, // 16: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
-	0,  // 17: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	61, // 18: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	32, // 19: corvo.v1.FetchRequest.job_defaults:type_name -> corvo.v1.JobDefaults
-	5,  // 20: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
-	60, // 21: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
-	53, // 22: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
-	35, // 23: corvo.v1.FetchResponse.undoing:type_name -> corvo.v1.Undoing
-	9,  // 24: corvo.v1.FetchResponse.options:type_name -> corvo.v1.EnqueueRequest
-	32, // 25: corvo.v1.FetchBatchRequest.job_defaults:type_name -> corvo.v1.JobDefaults
-	5,  // 26: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
-	60, // 27: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
-	53, // 28: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
-	35, // 29: corvo.v1.FetchBatchJob.undoing:type_name -> corvo.v1.Undoing
-	9,  // 30: corvo.v1.FetchBatchJob.options:type_name -> corvo.v1.EnqueueRequest
-	57, // 31: corvo.v1.FetchBatchJob.sqs:type_name -> corvo.v1.SqsDelivery
-	20, // 32: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	22, // 33: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
-	24, // 34: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
-	62, // 35: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
-	22, // 36: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
-	24, // 37: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
-	62, // 38: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
-	26, // 39: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
-	1,  // 40: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	26, // 41: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
-	9,  // 42: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.EnqueueRequest
-	30, // 43: corvo.v1.LifecycleStreamRequest.queue_set:type_name -> corvo.v1.QueueSet
-	32, // 44: corvo.v1.LifecycleStreamRequest.job_defaults:type_name -> corvo.v1.JobDefaults
-	31, // 45: corvo.v1.QueueSet.selectors:type_name -> corvo.v1.QueueSelector
-	32, // 46: corvo.v1.QueueSelector.job_defaults:type_name -> corvo.v1.JobDefaults
-	20, // 47: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	1,  // 48: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	0,  // 49: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
-	34, // 50: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
-	34, // 51: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
-	34, // 52: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
-	34, // 53: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
-	62, // 54: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
-	2,  // 55: corvo.v1.FailRequest.reason:type_name -> corvo.v1.FailureReason
-	61, // 56: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
-	22, // 57: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
-	9,  // 58: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	62, // 59: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
-	0,  // 60: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	62, // 61: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
-	24, // 62: corvo.v1.ReleaseRequest.artifacts:type_name -> corvo.v1.JobArtifact
-	22, // 63: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
-	58, // 64: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
-	43, // 65: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
-	61, // 66: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	3,  // 67: corvo.v1.HeartbeatJobResponse.stop:type_name -> corvo.v1.StopCause
-	59, // 68: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
-	61, // 69: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	54, // 70: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
-	56, // 71: corvo.v1.SqsMessage.attributes:type_name -> corvo.v1.SqsAttribute
-	55, // 72: corvo.v1.SqsDelivery.message:type_name -> corvo.v1.SqsMessage
-	42, // 73: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
-	45, // 74: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
-	9,  // 75: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
-	11, // 76: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
-	15, // 77: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
-	17, // 78: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
-	19, // 79: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
-	23, // 80: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
-	27, // 81: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
-	36, // 82: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
-	38, // 83: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
-	40, // 84: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
-	44, // 85: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
-	29, // 86: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
-	47, // 87: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
-	49, // 88: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
-	10, // 89: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
-	13, // 90: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
-	16, // 91: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
-	18, // 92: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
-	21, // 93: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
-	25, // 94: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
-	28, // 95: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
-	37, // 96: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
-	39, // 97: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
-	41, // 98: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
-	46, // 99: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
-	33, // 100: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
-	48, // 101: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
-	50, // 102: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
-	89, // [89:103] is the sub-list for method output_type
-	75, // [75:89] is the sub-list for method input_type
-	75, // [75:75] is the sub-list for extension type_name
-	75, // [75:75] is the sub-list for extension extendee
-	0,  // [0:75] is the sub-list for field type_name
+	57, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
+	14, // 11: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
+	9,  // 12: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	12, // 13: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
+	8,  // 14: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
+	14, // 15: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
+	0,  // 16: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	58, // 17: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	32, // 18: corvo.v1.FetchRequest.job_defaults:type_name -> corvo.v1.JobDefaults
+	5,  // 19: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
+	57, // 20: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
+	53, // 21: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
+	35, // 22: corvo.v1.FetchResponse.undoing:type_name -> corvo.v1.Undoing
+	9,  // 23: corvo.v1.FetchResponse.options:type_name -> corvo.v1.EnqueueRequest
+	32, // 24: corvo.v1.FetchBatchRequest.job_defaults:type_name -> corvo.v1.JobDefaults
+	5,  // 25: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
+	57, // 26: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
+	53, // 27: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
+	35, // 28: corvo.v1.FetchBatchJob.undoing:type_name -> corvo.v1.Undoing
+	9,  // 29: corvo.v1.FetchBatchJob.options:type_name -> corvo.v1.EnqueueRequest
+	20, // 30: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	22, // 31: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
+	24, // 32: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
+	59, // 33: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
+	22, // 34: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
+	24, // 35: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
+	59, // 36: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
+	26, // 37: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
+	1,  // 38: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	26, // 39: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
+	9,  // 40: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.EnqueueRequest
+	30, // 41: corvo.v1.LifecycleStreamRequest.queue_set:type_name -> corvo.v1.QueueSet
+	32, // 42: corvo.v1.LifecycleStreamRequest.job_defaults:type_name -> corvo.v1.JobDefaults
+	31, // 43: corvo.v1.QueueSet.selectors:type_name -> corvo.v1.QueueSelector
+	32, // 44: corvo.v1.QueueSelector.job_defaults:type_name -> corvo.v1.JobDefaults
+	20, // 45: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	1,  // 46: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	0,  // 47: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
+	34, // 48: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
+	34, // 49: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
+	34, // 50: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
+	34, // 51: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
+	59, // 52: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
+	2,  // 53: corvo.v1.FailRequest.reason:type_name -> corvo.v1.FailureReason
+	58, // 54: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
+	22, // 55: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
+	9,  // 56: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	59, // 57: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
+	0,  // 58: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	59, // 59: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
+	24, // 60: corvo.v1.ReleaseRequest.artifacts:type_name -> corvo.v1.JobArtifact
+	22, // 61: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
+	55, // 62: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
+	43, // 63: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
+	58, // 64: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	3,  // 65: corvo.v1.HeartbeatJobResponse.stop:type_name -> corvo.v1.StopCause
+	56, // 66: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
+	58, // 67: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	54, // 68: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
+	42, // 69: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
+	45, // 70: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
+	9,  // 71: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
+	11, // 72: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
+	15, // 73: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
+	17, // 74: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
+	19, // 75: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
+	23, // 76: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
+	27, // 77: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
+	36, // 78: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
+	38, // 79: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
+	40, // 80: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
+	44, // 81: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
+	29, // 82: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
+	47, // 83: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
+	49, // 84: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
+	10, // 85: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
+	13, // 86: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
+	16, // 87: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
+	18, // 88: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
+	21, // 89: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
+	25, // 90: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
+	28, // 91: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
+	37, // 92: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
+	39, // 93: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
+	41, // 94: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
+	46, // 95: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
+	33, // 96: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
+	48, // 97: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
+	50, // 98: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
+	85, // [85:99] is the sub-list for method output_type
+	71, // [71:85] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_worker_proto_init() }
@@ -7237,6 +7014,7 @@ func file_corvo_v1_worker_proto_init() {
 	file_corvo_v1_worker_proto_msgTypes[11].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[13].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[15].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[16].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[25].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[28].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[29].OneofWrappers = []any{}
@@ -7247,7 +7025,7 @@ func file_corvo_v1_worker_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_worker_proto_rawDesc), len(file_corvo_v1_worker_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   56,
+			NumMessages:   53,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -248,10 +248,10 @@ class EnqueueRequest(_message.Message):
     ignore_missing_dependencies: bool
     flow: _flow_pb2.Flow
     time_limit_ms: int
-    sqs_message: SqsMessage
+    sqs_message: bytes
     sqs_needs_queue: bool
     sqs_deduplication_key: str
-    def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., unique_period: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., request_id: _Optional[str] = ..., traceparent: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_ms: _Optional[int] = ..., imported_hold: _Optional[str] = ..., callback_of: _Optional[_Union[JobBatch, _Mapping]] = ..., idempotency_fixed: _Optional[bool] = ..., stable_key: _Optional[str] = ..., codeq_command: _Optional[str] = ..., codeq_trace_state: _Optional[str] = ..., codeq_max_attempts: _Optional[int] = ..., validate_only: _Optional[bool] = ..., checkpoint_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., chain: _Optional[_Union[Chain, _Mapping]] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., depends_on: _Optional[_Iterable[str]] = ..., batch_id: _Optional[str] = ..., delay_ms: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., ignore_missing_dependencies: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., sqs_message: _Optional[_Union[SqsMessage, _Mapping]] = ..., sqs_needs_queue: _Optional[bool] = ..., sqs_deduplication_key: _Optional[str] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., unique_period: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., request_id: _Optional[str] = ..., traceparent: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_ms: _Optional[int] = ..., imported_hold: _Optional[str] = ..., callback_of: _Optional[_Union[JobBatch, _Mapping]] = ..., idempotency_fixed: _Optional[bool] = ..., stable_key: _Optional[str] = ..., codeq_command: _Optional[str] = ..., codeq_trace_state: _Optional[str] = ..., codeq_max_attempts: _Optional[int] = ..., validate_only: _Optional[bool] = ..., checkpoint_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., chain: _Optional[_Union[Chain, _Mapping]] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., depends_on: _Optional[_Iterable[str]] = ..., batch_id: _Optional[str] = ..., delay_ms: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., ignore_missing_dependencies: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., sqs_message: _Optional[bytes] = ..., sqs_needs_queue: _Optional[bool] = ..., sqs_deduplication_key: _Optional[str] = ...) -> None: ...
 
 class EnqueueResponse(_message.Message):
     __slots__ = ("job_id", "status", "unique_existing", "log_index", "job", "unique_job_id", "merged")
@@ -520,8 +520,8 @@ class FetchBatchJob(_message.Message):
     undoing: Undoing
     stable_key: str
     options: EnqueueRequest
-    sqs: SqsDelivery
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ..., options: _Optional[_Union[EnqueueRequest, _Mapping]] = ..., sqs: _Optional[_Union[SqsDelivery, _Mapping]] = ...) -> None: ...
+    sqs: bytes
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ..., options: _Optional[_Union[EnqueueRequest, _Mapping]] = ..., sqs: _Optional[bytes] = ...) -> None: ...
 
 class FetchBatchResponse(_message.Message):
     __slots__ = ("jobs",)
@@ -1120,35 +1120,3 @@ class BatchCounts(_message.Message):
     cancelled: int
     deleted: int
     def __init__(self, total: _Optional[int] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ...) -> None: ...
-
-class SqsMessage(_message.Message):
-    __slots__ = ("is_text", "attributes", "trace_header", "deduplication_id")
-    IS_TEXT_FIELD_NUMBER: _ClassVar[int]
-    ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
-    TRACE_HEADER_FIELD_NUMBER: _ClassVar[int]
-    DEDUPLICATION_ID_FIELD_NUMBER: _ClassVar[int]
-    is_text: bool
-    attributes: _containers.RepeatedCompositeFieldContainer[SqsAttribute]
-    trace_header: str
-    deduplication_id: str
-    def __init__(self, is_text: _Optional[bool] = ..., attributes: _Optional[_Iterable[_Union[SqsAttribute, _Mapping]]] = ..., trace_header: _Optional[str] = ..., deduplication_id: _Optional[str] = ...) -> None: ...
-
-class SqsAttribute(_message.Message):
-    __slots__ = ("name", "type", "value")
-    NAME_FIELD_NUMBER: _ClassVar[int]
-    TYPE_FIELD_NUMBER: _ClassVar[int]
-    VALUE_FIELD_NUMBER: _ClassVar[int]
-    name: str
-    type: str
-    value: bytes
-    def __init__(self, name: _Optional[str] = ..., type: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
-
-class SqsDelivery(_message.Message):
-    __slots__ = ("message", "first_received_ms", "dead_letter_source")
-    MESSAGE_FIELD_NUMBER: _ClassVar[int]
-    FIRST_RECEIVED_MS_FIELD_NUMBER: _ClassVar[int]
-    DEAD_LETTER_SOURCE_FIELD_NUMBER: _ClassVar[int]
-    message: SqsMessage
-    first_received_ms: int
-    dead_letter_source: str
-    def __init__(self, message: _Optional[_Union[SqsMessage, _Mapping]] = ..., first_received_ms: _Optional[int] = ..., dead_letter_source: _Optional[str] = ...) -> None: ...

@@ -1,6 +1,6 @@
 import type { Rules } from "./field-rules.js";
-import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobDefaultsRules, JobOptionsRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, SqsAttributeRules, SqsMessageRules, StepFinishRules, StepStartRules, StepUpdateRules, StepWaitRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
-import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, CommitRequestReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobDefaultsReader, JobOptionsReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, SqsAttributeReader, SqsMessageReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
+import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobDefaultsRules, JobOptionsRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepFinishRules, StepStartRules, StepUpdateRules, StepWaitRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
+import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, CommitRequestReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobDefaultsReader, JobOptionsReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
 import { StepFinishReader, StepStartReader, StepUpdateReader, StepWaitReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "./v1/flow_fast.js";
 
@@ -62,7 +62,6 @@ export function checkEnqueueRequest<O, V>(r: EnqueueRequestReader, c: FieldCheck
   if (r.creatorEnd > r.creatorStart && (v = c.text(buf, r.creatorStart, r.creatorEnd, "creator", EnqueueRequestRules.creator, o)) !== undefined) return v;
   if (r.hasFlow && (v = checkFlow(sharedFlow.read(buf, r.flowStart, r.flowEnd), c, o)) !== undefined) return c.within("flow", v);
   if (r.timeLimitMs !== 0 && (v = c.number(r.timeLimitMs, "time_limit_ms", EnqueueRequestRules.timeLimitMs)) !== undefined) return v;
-  if (r.hasSqsMessage && (v = checkSqsMessage(sharedSqsMessage.read(buf, r.sqsMessageStart, r.sqsMessageEnd), c, o)) !== undefined) return c.within("sqs_message", v);
   if (r.sqsDeduplicationKeyEnd > r.sqsDeduplicationKeyStart && (v = c.text(buf, r.sqsDeduplicationKeyStart, r.sqsDeduplicationKeyEnd, "sqs_deduplication_key", EnqueueRequestRules.sqsDeduplicationKey, o)) !== undefined) return v;
   return undefined;
 }
@@ -265,18 +264,6 @@ export function checkChain<O, V>(r: ChainReader, c: FieldChecker<O, V>, o: O): V
   return undefined;
 }
 
-const sharedSqsMessage = new SqsMessageReader();
-
-export function checkSqsMessage<O, V>(r: SqsMessageReader, c: FieldChecker<O, V>, o: O): V | undefined {
-  if (r.hasUnknown) return c.notCanonical;
-  const { buf } = r;
-  let v: V | undefined;
-  if (r.attributesCount > 0 && (v = c.list(r.attributesCount, 0, "attributes", SqsMessageRules.attributes)) !== undefined) return v;
-  if (r.traceHeaderEnd > r.traceHeaderStart && (v = c.text(buf, r.traceHeaderStart, r.traceHeaderEnd, "trace_header", SqsMessageRules.traceHeader, o)) !== undefined) return v;
-  if (r.deduplicationIdEnd > r.deduplicationIdStart && (v = c.text(buf, r.deduplicationIdStart, r.deduplicationIdEnd, "deduplication_id", SqsMessageRules.deduplicationId, o)) !== undefined) return v;
-  return undefined;
-}
-
 const sharedBatchCallback = new BatchCallbackReader();
 
 export function checkBatchCallback<O, V>(r: BatchCallbackReader, c: FieldChecker<O, V>, o: O): V | undefined {
@@ -396,15 +383,6 @@ export function checkChainStep<O, V>(r: ChainStepReader, c: FieldChecker<O, V>, 
   if ((v = c.text(buf, r.queueStart, r.queueEnd, "queue", ChainStepRules.queue, o)) !== undefined) return v;
   if (r.payloadJsonEnd > r.payloadJsonStart && (v = c.text(buf, r.payloadJsonStart, r.payloadJsonEnd, "payload_json", ChainStepRules.payloadJson, o)) !== undefined) return v;
   if (r.hasOptions && (v = checkJobOptions(sharedJobOptions.read(buf, r.optionsStart, r.optionsEnd), c, o)) !== undefined) return c.within("options", v);
-  return undefined;
-}
-
-export function checkSqsAttribute<O, V>(r: SqsAttributeReader, c: FieldChecker<O, V>, o: O): V | undefined {
-  if (r.hasUnknown) return c.notCanonical;
-  const { buf } = r;
-  let v: V | undefined;
-  if (r.nameEnd > r.nameStart && (v = c.text(buf, r.nameStart, r.nameEnd, "name", SqsAttributeRules.name, o)) !== undefined) return v;
-  if (r.typeEnd > r.typeStart && (v = c.text(buf, r.typeStart, r.typeEnd, "type", SqsAttributeRules.type, o)) !== undefined) return v;
   return undefined;
 }
 

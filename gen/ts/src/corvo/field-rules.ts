@@ -924,12 +924,6 @@ export const FlowRules = /*@__PURE__*/ (() => ({
   group: { ...noRules, maxLength: 255 },
 }))();
 
-export const SqsMessageRules = /*@__PURE__*/ (() => ({
-  attributes: { ...noRules, maxItems: 10 },
-  traceHeader: { ...noRules, maxLength: 1024 },
-  deduplicationId: { ...noRules, maxLength: 128 },
-}))();
-
 export const BatchCallbackRules = /*@__PURE__*/ (() => ({
   callbackQueue: { ...noRules, maxLength: 255, names: 2 },
   callbackPayloadJson: { ...noRules, payload: true, jsonText: true },
@@ -1058,11 +1052,6 @@ export const SequenceRules = /*@__PURE__*/ (() => ({
   key: { ...noRules, required: true, maxLength: 255 },
   maxDelayMs: { ...noRules, min: 0, max: 31622400000 },
   size: { ...noRules, max: 1000 },
-}))();
-
-export const SqsAttributeRules = /*@__PURE__*/ (() => ({
-  name: { ...noRules, maxLength: 256 },
-  type: { ...noRules, maxLength: 256 },
 }))();
 
 export const OutputEntryRules = /*@__PURE__*/ (() => ({

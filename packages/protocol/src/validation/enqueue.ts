@@ -3,6 +3,7 @@
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import * as checks from "@corvo/gen/corvo/field-checks.js";
+import { SqsMessageReader } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
 import {
   BatchCallbackReader,
   EnqueueBatchRequestReader,
@@ -140,6 +141,8 @@ function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Viol
     return aboutField("INVALID_VALUE", "stable_key", "can only be set by the server. Remove it from the request.");
   if (r.importedHoldEnd > r.importedHoldStart && !options.imported)
     return aboutField("INVALID_VALUE", "imported_hold", "can only be set by the server. Remove it from the request.");
+  // This throws for malformed bytes, which would otherwise fail each receive that gets the job.
+  if (r.hasSqsMessage) void new SqsMessageReader().read(r.sqsMessageBytes).attributes;
   return (
     relationsFormViolation(r) ??
     checks.checkEnqueueRequest(r, checker, options) ??
@@ -148,18 +151,8 @@ function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Viol
     (r.delayMs > 0 && r.hasScheduledAt ? conflict("delay_ms", "scheduled_at") : undefined) ??
     (r.uniquePeriod > 0 && r.uniqueKeyEnd === r.uniqueKeyStart && !options.imported ? periodWithoutKey : undefined) ??
     relationsViolation(r, options) ??
-    (r.hasSqsMessage ? sqsAttributesViolation(r, options) : undefined) ??
     (r.hasFlow ? jobFlowViolation(r, options) : undefined)
   );
-}
-
-/** The generated checks skip the entries of lists. */
-function sqsAttributesViolation(r: EnqueueRequestReader, options: ValidationOptions): Violation | undefined {
-  for (const [i, attribute] of r.sqsMessage.attributes.entries()) {
-    const found = checks.checkSqsAttribute(attribute, checker, options);
-    if (found !== undefined) return within(`sqs_message.attributes[${i}]`, found);
-  }
-  return undefined;
 }
 
 const periodWithoutKey = aboutField(

@@ -2,6 +2,7 @@
 
 import { hash } from "node:crypto";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { SqsDeliveryReader } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
 import {
   encodeFetchBatchRequest,
   type FetchBatchJobReader,
@@ -22,6 +23,7 @@ import { receiptOf } from "./receipts.js";
 
 const writer = new Writer();
 const response = new FetchBatchResponseReader();
+const delivery = new SqsDeliveryReader();
 const fetchRule = commandRule(Verb.FETCH_BATCH);
 
 export async function receiveMessage(sqs: SqsCall): Promise<object> {
@@ -65,7 +67,7 @@ type Wanted = Record<"system" | "own", ReadonlySet<string>>;
 
 function messageOf(sqs: SqsCall, queue: string, job: FetchBatchJobReader, wanted: Wanted): object {
   const { jobId, payloadJson } = job;
-  const { message } = job.sqs;
+  const { message } = delivery.read(job.sqsBytes);
   // An operator can replace the payload with any JSON value.
   const body: string = message.isText && payloadJson.startsWith('"') ? JSON.parse(payloadJson) : payloadJson;
   const attributes = (wanted.own.size === 0 ? [] : message.attributes)
@@ -96,7 +98,7 @@ function attributeEntry({ name, type, value }: MessageAttribute): [string, objec
 
 function systemAttributesOf(sqs: SqsCall, queue: string, job: FetchBatchJobReader, names: ReadonlySet<string>): object {
   const { jobId, flow } = job;
-  const { message, firstReceivedMs, deadLetterSource } = job.sqs;
+  const { message, firstReceivedMs, deadLetterSource } = delivery.read(job.sqsBytes);
   const all = {
     SenderId: accountId,
     SentTimestamp: `${parseJobId(jobId)!.createdMs}`,

@@ -3,6 +3,7 @@
 
 import { hash } from "node:crypto";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodeSqsMessage } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
 import {
   EnqueueBatchResponseReader,
   type EnqueueRequestInit,
@@ -83,8 +84,8 @@ function readMessage(entry: Input, queue: SqsQueue): NewMessage {
   const isText = !/^\s*\{/.test(text) || checkJson(body, 0, body.length) !== undefined;
   const delaySeconds = optionalInteger(entry, "DelaySeconds", 0, delaySecondsMax);
   const order = isFifo(queue.name) ? fifoOrder(entry, queue, body, delaySeconds) : standardOrder(entry, delaySeconds);
-  const isPlain = !isText && order.id === undefined && attributes.length + systemAttributes.length === 0;
-  const parts = { isText, attributes, traceHeader: traceHeaderIn(systemAttributes), deduplicationId: order.id };
+  const traceHeader = traceHeaderIn(systemAttributes);
+  encodeSqsMessage(writer.reset(), { isText, attributes, traceHeader, deduplicationId: order.id });
   const job: EnqueueRequestInit = {
     queue: queue.name,
     payloadJson: isText ? JSON.stringify(text) : body,
@@ -95,7 +96,7 @@ function readMessage(entry: Input, queue: SqsQueue): NewMessage {
     // Amazon's default of four days does not apply, so that nobody loses a backlog without having asked for it.
     expireAfterMs: 1000 * Number(queue.attributes.MessageRetentionPeriod ?? 0),
     flow: order.flow,
-    sqsMessage: isPlain ? undefined : parts,
+    sqsMessage: writer.pos === 0 ? undefined : writer.copy(),
     sqsNeedsQueue: true,
     sqsDeduplicationKey: order.key,
   };

@@ -72,3 +72,35 @@ class PurgeSqsQueueResult(_message.Message):
     HAS_MORE_FIELD_NUMBER: _ClassVar[int]
     has_more: bool
     def __init__(self, has_more: _Optional[bool] = ...) -> None: ...
+
+class SqsMessage(_message.Message):
+    __slots__ = ("is_text", "attributes", "trace_header", "deduplication_id")
+    IS_TEXT_FIELD_NUMBER: _ClassVar[int]
+    ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
+    TRACE_HEADER_FIELD_NUMBER: _ClassVar[int]
+    DEDUPLICATION_ID_FIELD_NUMBER: _ClassVar[int]
+    is_text: bool
+    attributes: _containers.RepeatedCompositeFieldContainer[SqsAttribute]
+    trace_header: str
+    deduplication_id: str
+    def __init__(self, is_text: _Optional[bool] = ..., attributes: _Optional[_Iterable[_Union[SqsAttribute, _Mapping]]] = ..., trace_header: _Optional[str] = ..., deduplication_id: _Optional[str] = ...) -> None: ...
+
+class SqsAttribute(_message.Message):
+    __slots__ = ("name", "type", "value")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    TYPE_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    type: str
+    value: bytes
+    def __init__(self, name: _Optional[str] = ..., type: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
+
+class SqsDelivery(_message.Message):
+    __slots__ = ("message", "first_received_ms", "dead_letter_source")
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    FIRST_RECEIVED_MS_FIELD_NUMBER: _ClassVar[int]
+    DEAD_LETTER_SOURCE_FIELD_NUMBER: _ClassVar[int]
+    message: SqsMessage
+    first_received_ms: int
+    dead_letter_source: str
+    def __init__(self, message: _Optional[_Union[SqsMessage, _Mapping]] = ..., first_received_ms: _Optional[int] = ..., dead_letter_source: _Optional[str] = ...) -> None: ...

@@ -9,7 +9,7 @@ import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import { bigIntOf } from "../fast/runtime.js";
 import { EnqueueRequestReader, FetchBatchJobReader } from "./worker_fast.js";
 import type { EnqueueRequest, FetchBatchJob } from "./worker_pb.js";
-import { AgentConfigSchema, AgentStateSchema, ChainSchema, JobArtifactSchema, JobBatchSchema, SqsDeliverySchema, SqsMessageSchema, UndoingSchema } from "./worker_pb.js";
+import { AgentConfigSchema, AgentStateSchema, ChainSchema, JobArtifactSchema, JobBatchSchema, UndoingSchema } from "./worker_pb.js";
 import { fromBinary } from "@bufbuild/protobuf";
 import { FlowSchema } from "./flow_pb.js";
 import { ApproveJobResponseReader, CancelJobResponseReader, ChangeJobPriorityResponseReader, ChangeJobResponseReader, DeleteJobResponseReader, FindJobResponseReader, GetJobResponseReader, HoldJobResponseReader, JobReader, MoveJobResponseReader, RejectJobResponseReader, RequeueJobResponseReader, RetryJobResponseReader } from "./job_fast.js";
@@ -84,7 +84,7 @@ export function decodeEnqueueRequest(bytes: Uint8Array, start = 0, end = bytes.l
     ignoreMissingDependencies: r.ignoreMissingDependencies,
     flow: r.hasFlow ? fromBinary(FlowSchema, r.flowBytes) : undefined,
     timeLimitMs: bigIntOf(r.timeLimitMs, r.timeLimitMsLo, r.timeLimitMsHi),
-    sqsMessage: r.hasSqsMessage ? fromBinary(SqsMessageSchema, r.sqsMessageBytes) : undefined,
+    sqsMessage: r.hasSqsMessage ? r.sqsMessageBytes : undefined,
     sqsNeedsQueue: r.sqsNeedsQueue,
     sqsDeduplicationKey: r.sqsDeduplicationKey,
   };
@@ -123,7 +123,7 @@ export function decodeFetchBatchJob(bytes: Uint8Array, start = 0, end = bytes.le
     undoing: r.hasUndoing ? fromBinary(UndoingSchema, r.undoingBytes) : undefined,
     stableKey: r.stableKey,
     options: r.hasOptions ? decodeEnqueueRequest(bytes, r.optionsStart, r.optionsEnd) : undefined,
-    sqs: r.hasSqs ? fromBinary(SqsDeliverySchema, r.sqsBytes) : undefined,
+    sqs: r.hasSqs ? r.sqsBytes : undefined,
   };
 }
 

@@ -2202,7 +2202,7 @@ export class EnqueueRequestReader extends Reader {
   get flowBytes(): Uint8Array { return bytesAt(this.buf, this.flowStart, this.flowEnd); }
   get flow(): FlowReader { return new FlowReader().read(this.buf, this.flowStart, this.flowEnd); }
   get sqsMessageBytes(): Uint8Array { return bytesAt(this.buf, this.sqsMessageStart, this.sqsMessageEnd); }
-  get sqsMessage(): SqsMessageReader { return new SqsMessageReader().read(this.buf, this.sqsMessageStart, this.sqsMessageEnd); }
+  get sqsMessageText(): string { return textAt(this.buf, this.sqsMessageStart, this.sqsMessageEnd); }
   get sqsDeduplicationKeyBytes(): Uint8Array { return bytesAt(this.buf, this.sqsDeduplicationKeyStart, this.sqsDeduplicationKeyEnd); }
   get sqsDeduplicationKey(): string { return textAt(this.buf, this.sqsDeduplicationKeyStart, this.sqsDeduplicationKeyEnd); }
   get hasSqsDeduplicationKey(): boolean { return this.sqsDeduplicationKeyEnd > this.sqsDeduplicationKeyStart; }
@@ -2303,7 +2303,7 @@ export interface EnqueueRequestInit {
   ignoreMissingDependencies?: boolean;
   flow?: FlowInit;
   timeLimitMs?: number | bigint;
-  sqsMessage?: SqsMessageInit;
+  sqsMessage?: string | Uint8Array;
   sqsNeedsQueue?: boolean;
   sqsDeduplicationKey?: string | Uint8Array;
 }
@@ -2313,7 +2313,6 @@ let scheduledAtOfEnqueueRequest = 0;
 let callbackOfOfEnqueueRequest = 0;
 let chainOfEnqueueRequest = 0;
 let flowOfEnqueueRequest = 0;
-let sqsMessageOfEnqueueRequest = 0;
 /** Writes the fields of corvo.v1.EnqueueRequest, without a length before them. */
 export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void {
   if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 10, init.queue);
@@ -2379,11 +2378,7 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
   if (init.codeqTraceState !== undefined && init.codeqTraceState.length > 0) putStringOrBytes(w, 1442, init.codeqTraceState);
   if (init.codeqMaxAttempts !== undefined && init.codeqMaxAttempts !== 0) putUint32(w, 1448, init.codeqMaxAttempts);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
-  if (init.sqsMessage !== undefined) {
-    const at = beginMessage(w, 3042, sqsMessageOfEnqueueRequest);
-    encodeSqsMessage(w, init.sqsMessage);
-    sqsMessageOfEnqueueRequest = endMessage(w, at);
-  }
+  if (init.sqsMessage !== undefined) putStringOrBytes(w, 3042, init.sqsMessage);
   if (init.sqsNeedsQueue !== undefined && init.sqsNeedsQueue) putBool(w, 3048, init.sqsNeedsQueue);
   if (init.sqsDeduplicationKey !== undefined && init.sqsDeduplicationKey.length > 0) putStringOrBytes(w, 3058, init.sqsDeduplicationKey);
 }
@@ -5519,7 +5514,7 @@ export class FetchBatchJobReader extends Reader {
   get optionsBytes(): Uint8Array { return bytesAt(this.buf, this.optionsStart, this.optionsEnd); }
   get options(): EnqueueRequestReader { return new EnqueueRequestReader().read(this.buf, this.optionsStart, this.optionsEnd); }
   get sqsBytes(): Uint8Array { return bytesAt(this.buf, this.sqsStart, this.sqsEnd); }
-  get sqs(): SqsDeliveryReader { return new SqsDeliveryReader().read(this.buf, this.sqsStart, this.sqsEnd); }
+  get sqsText(): string { return textAt(this.buf, this.sqsStart, this.sqsEnd); }
 }
 
 /** Tags of corvo.v1.FetchBatchJob for the put functions. */
@@ -5583,7 +5578,7 @@ export interface FetchBatchJobInit {
   undoing?: UndoingInit;
   stableKey?: string | Uint8Array;
   options?: EnqueueRequestInit;
-  sqs?: SqsDeliveryInit;
+  sqs?: string | Uint8Array;
 }
 
 let agentOfFetchBatchJob = 0;
@@ -5591,7 +5586,6 @@ let flowOfFetchBatchJob = 0;
 let batchOfFetchBatchJob = 0;
 let undoingOfFetchBatchJob = 0;
 let optionsOfFetchBatchJob = 0;
-let sqsOfFetchBatchJob = 0;
 /** Writes the fields of corvo.v1.FetchBatchJob, without a length before them. */
 export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
@@ -5641,11 +5635,7 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
     encodeEnqueueRequest(w, init.options);
     optionsOfFetchBatchJob = endMessage(w, at);
   }
-  if (init.sqs !== undefined) {
-    const at = beginMessage(w, 3042, sqsOfFetchBatchJob);
-    encodeSqsDelivery(w, init.sqs);
-    sqsOfFetchBatchJob = endMessage(w, at);
-  }
+  if (init.sqs !== undefined) putStringOrBytes(w, 3042, init.sqs);
 }
 
 /** Reads corvo.v1.FetchBatchResponse. */
@@ -12248,438 +12238,4 @@ export function encodeBatchCounts(w: Writer, init: BatchCountsInit): void {
   if (init.failed !== undefined && init.failed !== 0) putUint32(w, 24, init.failed);
   if (init.cancelled !== undefined && init.cancelled !== 0) putUint32(w, 32, init.cancelled);
   if (init.deleted !== undefined && init.deleted !== 0) putUint32(w, 40, init.deleted);
-}
-
-/** Reads corvo.v1.SqsMessage. */
-export class SqsMessageReader extends Reader {
-  buf: Uint8Array = nothing;
-  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
-  protected pos = 0; protected lo = 0; protected hi = 0;
-  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
-  isText = false;
-  attributesCount = 0;
-  attributesStart: Int32Array<ArrayBuffer> = noItems;
-  attributesEnd: Int32Array<ArrayBuffer> = noItems;
-  traceHeaderStart = 0;
-  traceHeaderEnd = 0;
-  deduplicationIdStart = 0;
-  deduplicationIdEnd = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.isText = false;
-    this.attributesCount = 0;
-    this.traceHeaderStart = 0;
-    this.traceHeaderEnd = 0;
-    this.deduplicationIdStart = 0;
-    this.deduplicationIdEnd = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.isText = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.isText = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.attributesCount++;
-          if (i === this.attributesStart.length) {
-            this.attributesStart = grown(this.attributesStart);
-            this.attributesEnd = grown(this.attributesEnd);
-          }
-          this.attributesStart[i] = pos;
-          this.attributesEnd[i] = pos += n;
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.traceHeaderEnd !== 0) this.hasUnknown = true;
-          this.traceHeaderStart = pos;
-          this.traceHeaderEnd = pos += n;
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.deduplicationIdEnd !== 0) this.hasUnknown = true;
-          this.deduplicationIdStart = pos;
-          this.deduplicationIdEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-  get attributesBytes(): Uint8Array[] { return mapRanges(this.buf, this.attributesStart, this.attributesEnd, this.attributesCount, bytesAt); }
-  get attributes(): SqsAttributeReader[] { return mapRanges(this.buf, this.attributesStart, this.attributesEnd, this.attributesCount, (buf, start, end) => new SqsAttributeReader().read(buf, start, end)); }
-  attributesAt(index: number): SqsAttributeReader { return new SqsAttributeReader().read(this.buf, this.attributesStart[index], this.attributesEnd[index]); }
-  get traceHeaderBytes(): Uint8Array { return bytesAt(this.buf, this.traceHeaderStart, this.traceHeaderEnd); }
-  get traceHeader(): string { return textAt(this.buf, this.traceHeaderStart, this.traceHeaderEnd); }
-  get hasTraceHeader(): boolean { return this.traceHeaderEnd > this.traceHeaderStart; }
-  get deduplicationIdBytes(): Uint8Array { return bytesAt(this.buf, this.deduplicationIdStart, this.deduplicationIdEnd); }
-  get deduplicationId(): string { return textAt(this.buf, this.deduplicationIdStart, this.deduplicationIdEnd); }
-  get hasDeduplicationId(): boolean { return this.deduplicationIdEnd > this.deduplicationIdStart; }
-}
-
-/** Tags of corvo.v1.SqsMessage for the put functions. */
-export const SqsMessageTag = {
-  isText: 8,
-  attributes: 18,
-  traceHeader: 26,
-  deduplicationId: 34,
-} as const;
-
-/** What `encodeSqsMessage` writes. What is absent or zero is not written. */
-export interface SqsMessageInit {
-  isText?: boolean;
-  attributes?: readonly SqsAttributeInit[];
-  traceHeader?: string | Uint8Array;
-  deduplicationId?: string | Uint8Array;
-}
-
-let attributesOfSqsMessage = 0;
-/** Writes the fields of corvo.v1.SqsMessage, without a length before them. */
-export function encodeSqsMessage(w: Writer, init: SqsMessageInit): void {
-  if (init.isText !== undefined && init.isText) putBool(w, 8, init.isText);
-  if (init.attributes !== undefined) {
-    for (const one of init.attributes) {
-      const at = beginMessage(w, 18, attributesOfSqsMessage);
-      encodeSqsAttribute(w, one);
-      attributesOfSqsMessage = endMessage(w, at);
-    }
-  }
-  if (init.traceHeader !== undefined && init.traceHeader.length > 0) putStringOrBytes(w, 26, init.traceHeader);
-  if (init.deduplicationId !== undefined && init.deduplicationId.length > 0) putStringOrBytes(w, 34, init.deduplicationId);
-}
-
-/** Reads corvo.v1.SqsAttribute. */
-export class SqsAttributeReader extends Reader {
-  buf: Uint8Array = nothing;
-  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
-  protected pos = 0; protected lo = 0; protected hi = 0;
-  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
-  nameStart = 0;
-  nameEnd = 0;
-  typeStart = 0;
-  typeEnd = 0;
-  valueStart = 0;
-  valueEnd = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.nameStart = 0;
-    this.nameEnd = 0;
-    this.typeStart = 0;
-    this.typeEnd = 0;
-    this.valueStart = 0;
-    this.valueEnd = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.nameEnd !== 0) this.hasUnknown = true;
-          this.nameStart = pos;
-          this.nameEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.typeEnd !== 0) this.hasUnknown = true;
-          this.typeStart = pos;
-          this.typeEnd = pos += n;
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.valueEnd !== 0) this.hasUnknown = true;
-          this.valueStart = pos;
-          this.valueEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-  get nameBytes(): Uint8Array { return bytesAt(this.buf, this.nameStart, this.nameEnd); }
-  get name(): string { return textAt(this.buf, this.nameStart, this.nameEnd); }
-  get hasName(): boolean { return this.nameEnd > this.nameStart; }
-  get typeBytes(): Uint8Array { return bytesAt(this.buf, this.typeStart, this.typeEnd); }
-  get type(): string { return textAt(this.buf, this.typeStart, this.typeEnd); }
-  get hasType(): boolean { return this.typeEnd > this.typeStart; }
-  get valueBytes(): Uint8Array { return bytesAt(this.buf, this.valueStart, this.valueEnd); }
-  get valueText(): string { return textAt(this.buf, this.valueStart, this.valueEnd); }
-  get hasValue(): boolean { return this.valueEnd > this.valueStart; }
-}
-
-/** Tags of corvo.v1.SqsAttribute for the put functions. */
-export const SqsAttributeTag = {
-  name: 10,
-  type: 18,
-  value: 26,
-} as const;
-
-/** What `encodeSqsAttribute` writes. What is absent or zero is not written. */
-export interface SqsAttributeInit {
-  name?: string | Uint8Array;
-  type?: string | Uint8Array;
-  value?: string | Uint8Array;
-}
-
-/** Writes the fields of corvo.v1.SqsAttribute, without a length before them. */
-export function encodeSqsAttribute(w: Writer, init: SqsAttributeInit): void {
-  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
-  if (init.type !== undefined && init.type.length > 0) putStringOrBytes(w, 18, init.type);
-  if (init.value !== undefined && init.value.length > 0) putStringOrBytes(w, 26, init.value);
-}
-
-/** Reads corvo.v1.SqsDelivery. */
-export class SqsDeliveryReader extends Reader {
-  buf: Uint8Array = nothing;
-  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
-  protected pos = 0; protected lo = 0; protected hi = 0;
-  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
-  messageStart = 0;
-  messageEnd = 0;
-  hasMessage = false;
-  firstReceivedMs = -0;
-  firstReceivedMsLo = -0;
-  firstReceivedMsHi = -0;
-  deadLetterSourceStart = 0;
-  deadLetterSourceEnd = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.messageStart = 0;
-    this.messageEnd = 0;
-    this.hasMessage = false;
-    this.firstReceivedMs = 0;
-    this.firstReceivedMsLo = 0;
-    this.firstReceivedMsHi = 0;
-    this.deadLetterSourceStart = 0;
-    this.deadLetterSourceEnd = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.messageEnd !== 0) this.hasUnknown = true;
-          this.messageStart = pos;
-          this.messageEnd = pos += n;
-          this.hasMessage = true;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.firstReceivedMs = this.firstReceivedMsLo = short >> 2;
-            this.firstReceivedMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.firstReceivedMs = this.hi * 4294967296 + this.lo;
-            this.firstReceivedMsLo = this.lo;
-            this.firstReceivedMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.deadLetterSourceEnd !== 0) this.hasUnknown = true;
-          this.deadLetterSourceStart = pos;
-          this.deadLetterSourceEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-  get messageBytes(): Uint8Array { return bytesAt(this.buf, this.messageStart, this.messageEnd); }
-  get message(): SqsMessageReader { return new SqsMessageReader().read(this.buf, this.messageStart, this.messageEnd); }
-  get deadLetterSourceBytes(): Uint8Array { return bytesAt(this.buf, this.deadLetterSourceStart, this.deadLetterSourceEnd); }
-  get deadLetterSource(): string { return textAt(this.buf, this.deadLetterSourceStart, this.deadLetterSourceEnd); }
-  get hasDeadLetterSource(): boolean { return this.deadLetterSourceEnd > this.deadLetterSourceStart; }
-}
-
-/** Tags of corvo.v1.SqsDelivery for the put functions. */
-export const SqsDeliveryTag = {
-  message: 10,
-  firstReceivedMs: 16,
-  deadLetterSource: 26,
-} as const;
-
-/** What `encodeSqsDelivery` writes. What is absent or zero is not written. */
-export interface SqsDeliveryInit {
-  message?: SqsMessageInit;
-  firstReceivedMs?: number | bigint;
-  deadLetterSource?: string | Uint8Array;
-}
-
-let messageOfSqsDelivery = 0;
-/** Writes the fields of corvo.v1.SqsDelivery, without a length before them. */
-export function encodeSqsDelivery(w: Writer, init: SqsDeliveryInit): void {
-  if (init.message !== undefined) {
-    const at = beginMessage(w, 10, messageOfSqsDelivery);
-    encodeSqsMessage(w, init.message);
-    messageOfSqsDelivery = endMessage(w, at);
-  }
-  if (init.firstReceivedMs !== undefined && init.firstReceivedMs != 0) putInt64OrBigInt(w, 16, init.firstReceivedMs);
-  if (init.deadLetterSource !== undefined && init.deadLetterSource.length > 0) putStringOrBytes(w, 26, init.deadLetterSource);
 }

@@ -2,8 +2,9 @@
 // deduplication, receipts and dead letters. A message is an ordinary job, and an SQS client can receive any job.
 
 import { beginMessage, endMessage, putBytes, putUint64, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { SqsDeliveryTag } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
 import { PurgeSqsQueueCommandSchema, PutSqsQueueCommandSchema } from "@corvo/gen/corvo/internal/v1/sqs_pb.js";
-import { FetchBatchJobTag, SqsDeliveryTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { FetchBatchJobTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { Verb } from "@corvo/protocol";
 import { defineFeature, internalCommand, rawCommand } from "../../core/feature.js";
