@@ -24,7 +24,9 @@ export function packFile(base64) {
 }
 
 function packMessage({ name, field, nestedType, enumType, oneofDecl, options }) {
-  const oneofs = oneofDecl.map((oneof) => oneof.name);
+  // The last oneofs only stand for optional fields, which protobuf-es knows by `proto3Optional` alone.
+  const declared = oneofDecl.length - field.filter(({ proto3Optional }) => proto3Optional).length;
+  const oneofs = oneofDecl.slice(0, declared).map((oneof) => oneof.name);
   const isEntry = Number(options?.mapEntry === true);
   return trimmed([name, field.map(packField), oneofs, nestedType.map(packMessage), enumType.map(packEnum), isEntry]);
 }
@@ -32,7 +34,7 @@ function packMessage({ name, field, nestedType, enumType, oneofDecl, options }) 
 function packField(field) {
   const { name, number, type, typeName, label, options } = field;
   const rare = {};
-  for (const key of ["oneofIndex", "proto3Optional", "jsonName"])
+  for (const key of [field.proto3Optional ? "proto3Optional" : "oneofIndex", "jsonName"])
     if (isFieldSet(field, FieldDescriptorProtoSchema.field[key])) rare[key] = field[key];
   if (label !== 1) rare.label = label;
   // These two change how a field is written.
