@@ -132,7 +132,6 @@ async function finishJobs(server: TestServer, { jobs, leases, tenantKey }: Recor
 
   if (jobs.encoded !== undefined) {
     expect(await api.take("encoded")).toBeUndefined();
-    await server.advance(10_000); // The fetch without a codec has postponed the job.
     const lease = await api.post("fetch", { queues: ["encoded"], worker_id: "with-codec", can_decode: true });
     expect(lease.encoded_payload.data).toBe("c2VjcmV0");
     await api.post(`ack/${jobs.encoded}`, { fence: lease.fence });
@@ -177,6 +176,7 @@ const alwaysEmpty: Record<number, string> = {
   57: "it needs a workflow whose retention has passed",
   64: "it needs a memory that is nearly full",
   65: "it needs a memory that is more than half full",
+  77: "its rows last only for the moment for which a fetch has postponed a job",
   80: "its rows exist only while the events of a deleted webhook are being removed",
   92: "the leader copies these results at once",
 };

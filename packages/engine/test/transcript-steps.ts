@@ -12,8 +12,8 @@
 //   run:NAME:RESULT:USD   throw:NAME:MS:USD   discard:NAME   snooze:NAME:MS   failed:NAME (its only attempt)
 //   tokens:NAME:COUNT (which are free)   unpriced:NAME:COUNT:USD (the known part of its cost)
 //
-// `suspend=COUNT`, `park=TEXT`, `further=COUNT`, `branch=`, `run=`, `fence=` and `force_replay=1` set the fields with those
-// names. With `stale=1`, the update has the cursor that the job's previous `write` has returned.
+// `suspend=COUNT`, `park=TEXT`, `further=COUNT`, `branch=`, `fingerprint=`, `run=`, `fence=` and `force_replay=1` set the fields
+// with those names. With `stale=1`, the update has the cursor that the job's previous `write` has returned.
 //
 // `continue-calls` does what the leader does by itself after a workflow has been retried. `preview A` previews a retry.
 
@@ -77,7 +77,11 @@ function write({ bench, given, told }: Tools, jobId: string, words: string[], ar
   const update = {
     cursor: args.has("stale") ? writes.get(jobId)?.cursor : listSteps(bench, jobId)?.cursor,
     finish: finish.map((one) => ({ ...one, run: Number(args.get("run") ?? one.run) })),
-    start: start.map((one) => ({ ...one, branch: args.get("branch") ?? one.branch })),
+    start: start.map((one) => ({
+      ...one,
+      branch: args.get("branch") ?? one.branch,
+      fingerprint: args.get("fingerprint"),
+    })),
     suspend: args.has("suspend") ? { count: Number(args.get("suspend")) } : undefined,
     park: args.get("park"),
     furtherSteps: Number(args.get("further") ?? 0),

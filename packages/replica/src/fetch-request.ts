@@ -43,10 +43,11 @@ export function freeSlotsOf({ verb, body }: Command): number {
 }
 
 /** Returns the worker that has sent a fetch, or undefined if it has no free slot and only prefetches. */
-export function readyWorkerOf({ verb, body }: Command): { id: string; hostname: string } | undefined {
+export function readyWorkerOf({ verb, body }: Command) {
   const r = (verb === Verb.LIFECYCLE ? frame : verb === Verb.FETCH ? single : batch).read(body, 0, body.length);
   if ("freeSlots" in r && r.hasFreeSlots && r.freeSlots === 0) return undefined;
-  return { id: textOf(body, r.workerIdStart, r.workerIdEnd), hostname: textOf(body, r.hostnameStart, r.hostnameEnd) };
+  const workerId = textOf(body, r.workerIdStart, r.workerIdEnd);
+  return { workerId, hostname: textOf(body, r.hostnameStart, r.hostnameEnd), canDecode: r.canDecode };
 }
 
 /**

@@ -175,7 +175,7 @@ export class LongPolls {
     this.host.submit(command, this.counted(command, requestKeyOf(command), reply, isGone));
   }
 
-  /** Counts, by queue, the workflows that other workers have handed back, and that this fetch could take. */
+  /** Counts, by queue, the jobs that other workers have passed over, and that this fetch could take. */
   postponedJobsFor(command: Command): ReadonlyMap<string, number> | undefined {
     const worker = this.engine.hasPostponedJobs ? readyWorkerOf(command) : undefined;
     return worker && this.engine.postponedJobsFor(worker);

@@ -8,7 +8,7 @@ import type { State } from "./state.js";
 /** A job keeps this flag for good, because the engine cannot tell from a reference whether a value is encoded. */
 export const hasEncodedValues = jobFlag(27);
 
-/** Call this with each payload, checkpoint, step result or signal that an unfinished job stores. */
+/** Call this with each payload, checkpoint, step result, fingerprint or signal that an unfinished job stores. */
 export function noteIfEncoded(s: State, row: number, buf: Uint8Array, start = 0, end = buf.length): void {
   if (isEncoded(buf, start, end)) s.jobs.setFlag(row, hasEncodedValues);
 }

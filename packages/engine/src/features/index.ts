@@ -20,6 +20,7 @@ import { flowControl } from "./flow-control/index.js";
 import { handBacks } from "./hand-backs/index.js";
 import { jobChanges } from "./job-changes/index.js";
 import { output } from "./output/index.js";
+import { postponedJobs } from "./postponed-jobs/index.js";
 import { queueLimits } from "./queue-limits/index.js";
 import { queuePatterns } from "./queue-patterns/index.js";
 import { quotes } from "./quotes/index.js";
@@ -47,6 +48,7 @@ export const features = [
   timeLimits,
   budgets,
   flowControl,
+  postponedJobs,
   handBacks,
   steps,
   deadlocks,

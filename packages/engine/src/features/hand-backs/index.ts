@@ -1,49 +1,32 @@
 // Lets workers with different code share a queue during a deploy. A worker whose code does not fit a workflow's recorded
 // steps hands the job back, and is not offered it again. If no other worker continues the job in time, it is parked.
-//
-// As in `lifecycle/crash-isolation.ts`, a fetch that may not take the next job postpones that job. It then blocks no job
-// behind it. Any other worker can still take it at once (see `postponed.ts`).
 
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { defineFeature, onTimer } from "../../core/feature.js";
 import type { FetchFields, JobRef, LeaseCheck, RetryOptions } from "../../core/hooks.js";
-import { enter, leave } from "../../core/lists.js";
 import { type ExplainSubject, formatTime, listedMax, type Reason, ReasonCode } from "../../core/reasons.js";
 import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { noBytes, numericKey, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
-import { hashNumber } from "../../core/tables/hash-index.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { type Queue, resumesAttempt } from "../../core/tables/queues.js";
+import { postpone } from "../postponed-jobs/index.js";
 import { parkWithError } from "../steps/ending.js";
 import { liveRetryRefusal } from "../steps/retry.js";
 import { endingOf, findRun, findRunBySeq, usesSteps } from "../steps/tables.js";
-import {
-  forgetPostponed,
-  hasPostponedJobs,
-  notePostponed,
-  postponedJobsFor,
-  recallPostponed,
-  restorePostponed,
-} from "./postponed.js";
-import { findHandBacks, type HandBacks, handBackTable, keyOfWorker, refusersOf } from "./table.js";
+import { findHandBacks, type HandBacks, handBackTable } from "./table.js";
 
 /** How long a job that was handed back waits for a worker that can continue it. */
 const patienceMs = 10 * 60_000;
 /** A job remembers this many workers. An earlier one may get it again, and hands it back again. */
 const workersMax = 100;
-/** The bounds of a postponed job's delay. Jitter adds up to the same amount again. */
-const postponeMsMin = 100;
-const postponeMsMax = 2_000;
 
 export const handBacks = defineFeature({
   tables: [handBackTable],
   watchedFlags: [usesSteps],
   timers: [onTimer(handBackTable, giveUp)],
-  queries: { postponedJobsFor },
-  properties: { hasPostponedJobs },
   hooks: {
     handingBack,
     beforeLease: skipForWorker,
@@ -56,7 +39,6 @@ export const handBacks = defineFeature({
     iterationEnded: forget,
     jobRemoved: forget,
     explainJob,
-    restored: restorePostponed,
     check(s) {
       for (const { seq } of handBackTable.rows(s)) ensure(liveJobRow(s, seq) !== -1, `hand-backs outlive job ${seq}`);
     },
@@ -70,7 +52,6 @@ function handingBack(s: State, row: number, reason: string): void {
   const worker = s.workers.byNumber[jobs.worker(row)];
   const refuser = { id: textOf(worker?.id ?? noBytes), hostname: textOf(worker?.host ?? noBytes) };
   const record = handBackTable.findOrAdd(s, run.journal.namespace, numericKey(jobs.seq(row)));
-  forgetPostponed(s, record);
   record.seq = jobs.seq(row);
   record.fence = jobs.fence(row);
   record.save({ workers: [...record.load().workers, refuser].slice(-workersMax), reason });
@@ -88,27 +69,19 @@ function stopTimer(record: HandBacks): void {
   record.isOverdue = false;
 }
 
-function skipForWorker(s: State, queue: Queue, fetch: FetchFields, freeSlots: number): LeaseCheck | undefined {
+function skipForWorker(s: State, _queue: Queue, fetch: FetchFields): LeaseCheck | undefined {
   if (handBackTable.count(s) === 0) return undefined;
-  const worker = keyOfWorker({ id: fetch.workerId, hostname: fetch.hostname });
-  recallPostponed(s, queue, worker, freeSlots);
+  const { workerId, hostname } = fetch;
   return (row) => {
     const record = findHandBacks(s, row);
-    return record && refusersOf(record).has(worker) ? () => postpone(s, row, record) : undefined;
+    const refusers = record?.load().workers;
+    if (!record || !refusers?.some((one) => one.id === workerId && one.hostname === hostname)) return undefined;
+    return () => {
+      // After progress, the worker that made it may be gone again.
+      startTimer(s, record);
+      postpone(s, row, patienceMs - (record.dueMs - s.servingMs), refusers);
+    };
   };
-}
-
-/** The delay grows with the wait, so that jobs which nobody can continue cause little work. */
-function postpone(s: State, row: number, record: HandBacks): void {
-  const queue = leave(s, row);
-  // After progress, the worker that made it may be gone again.
-  startTimer(s, record);
-  const waitedMs = patienceMs - (record.dueMs - s.servingMs);
-  const leastMs = Math.min(Math.max(Math.floor(waitedMs / 4), postponeMsMin), postponeMsMax);
-  const jitterMs = hashNumber(record.seq, s.logTimeMs % patienceMs) % (leastMs + 1);
-  s.jobs.setDueMs(row, s.logTimeMs + leastMs + jitterMs);
-  enter(s, row, queue, JobState.scheduled);
-  notePostponed(s, record, queue, s.jobs.dueMs(row));
 }
 
 /** Reports whether a job waits for nothing but a worker, or for the end of its postponement. */
@@ -127,10 +100,7 @@ function giveUp(s: State, record: HandBacks): void {
 }
 
 function forget(s: State, row: number): undefined {
-  const record = findHandBacks(s, row);
-  if (record === undefined) return;
-  forgetPostponed(s, record);
-  record.remove();
+  findHandBacks(s, row)?.remove();
 }
 
 /** Offers a job to all workers again. Unless the job is pending, the steps or the lifecycle do the rest of the retry. */

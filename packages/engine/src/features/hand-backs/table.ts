@@ -11,14 +11,13 @@ import { usesSteps } from "../steps/tables.js";
  *
  * - `fence` belongs to the latest lease that has handed the job back.
  * - `isOverdue` says that the timer has fired while yet another worker was trying the job.
- * - `postponedIn` is the serial of the queue in which a fetch has postponed the job until `postponedUntilMs`, or 0.
  */
 export const handBackTable = defineTable({
   kind: 76,
   owner: "namespace",
   value: HandBacksSchema,
   servingTimers: true,
-  numbers: ["seq", "fence", "postponedIn", "postponedUntilMs"],
+  numbers: ["seq", "fence"],
   flags: ["isOverdue"],
 });
 export type HandBacks = RowIn<typeof handBackTable>;
@@ -26,19 +25,4 @@ export type HandBacks = RowIn<typeof handBackTable>;
 export function findHandBacks(s: State, row: number): HandBacks | undefined {
   if (handBackTable.count(s) === 0 || !s.jobs.hasFlag(row, usesSteps)) return undefined;
   return handBackTable.find(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)));
-}
-
-/** A worker, as its fetches name it. */
-export interface WorkerName {
-  id: string;
-  hostname: string;
-}
-
-export function keyOfWorker({ id, hostname }: WorkerName): string {
-  return JSON.stringify([id, hostname]);
-}
-
-/** Returns the keys of the workers that have handed a job back. */
-export function refusersOf(record: HandBacks): Set<string> {
-  return new Set(record.load().workers.map(keyOfWorker));
 }

@@ -9,7 +9,7 @@ import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
-import { AckRequestReader, encodeUndoing } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { AckRequestReader, encodeUndoing, UndoingReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { FailureReason, StopCause, UndoingSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
@@ -242,7 +242,8 @@ export function enqueueUndo(run: Run, undo: Undo, result: Uint8Array = noBytes):
   const key = keyOfCause("undo", decode(UndoingSchema, undoing).key);
   const job = deadlock ? -1 : enqueueFor(run, new Inheritance(s, row), request, key, facts);
   if (job === -1) return failUndo(run, undo, `could not be enqueued. ${deadlock ?? "Its tags may be too large."}`);
-  noteIfEncoded(s, job, result);
+  // A small result is a part of `undoing`.
+  noteIfEncoded(s, job, isLarge ? result : new UndoingReader().read(facts.undoing).resultJsonBytes);
   if (isLarge) updateFacts(s, job, { undoingResultJson: storeAsValue(s, job, result) });
   journal.children++;
   findStep(run, holder)!.childSeq = s.jobs.seq(job);

@@ -17,6 +17,7 @@ import {
 } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, type StepRecord, StepRecordSchema, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
+import { noteIfEncoded } from "../../core/encoded-jobs.js";
 import { decode, putFieldsExcept } from "../../core/tables/bytes.js";
 import { interruptWorker } from "../../lifecycle/leases.js";
 import { stableKeyOf } from "../../lifecycle/stable-keys.js";
@@ -96,6 +97,7 @@ export function insertStep(run: Run, name: string, bytes: Uint8Array): Step {
   step.jobSeq = journal.seq;
   const added = readStep(step);
   step.kind = added.kind;
+  if (s.level >= 2) noteIfEncoded(s, row, added.buf, added.fingerprintStart, added.fingerprintEnd);
   if (journal.steps++ === 0) markStartedWorkflow(s, row);
   noteChange(run, step, added);
   return step;
