@@ -68,6 +68,16 @@ test("the callback of a tenant has the command as it was written", async () => {
   expect(json.eventType).toBe("Bill");
 });
 
+test("the callback is valid JSON if a worker with a codec has completed the task", async () => {
+  const receiver = await new Receiver().start();
+  onTestFinished(() => receiver.stop());
+  const id = await server.as("producer").add("sealed", { webhook: receiver.url });
+  await server.rest.post("fetch", { queues: ["sealed"], worker_id: "with-codec", can_decode: true });
+  await server.rest.post(`ack/${jobIdOf(id)}`, { encoded_result: { data: "AAAA" } });
+  const [{ json }] = await receiver.until((received) => received.length > 0);
+  expect(json).toMatchObject({ status: "COMPLETED", encoded_result: { data: "AAAA" } });
+});
+
 test("a create ends if the deleted jobs of its key form a cycle", async () => {
   const { rest } = server;
   const first = await rest.add("cycle", { idempotency_key: "k", unique_key: "u" });

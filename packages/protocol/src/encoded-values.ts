@@ -4,6 +4,8 @@
 // the SDKs read. JSON never starts with `#`, so no data of a user can look encoded. Because the mark is a part of the text,
 // it follows the value wherever the engine copies it, such as from a child's result into its parent's step.
 
+import { trimAscii } from "./ascii.js";
+
 export const encodedMark = "#";
 const markByte = encodedMark.charCodeAt(0);
 
@@ -15,6 +17,13 @@ export function isEncoded(buf: Uint8Array, start = 0, end = buf.length): boolean
 /** Returns the name under which REST and exports have the envelope of a field's encoded value. */
 export function encodedName(name: string): string {
   return `encoded_${name}`;
+}
+
+/** Returns a value as a member of a JSON object, such as `"result":7`, or `"encoded_result":` and its envelope. */
+export function jsonMember(name: string, text: string): string {
+  return text.startsWith(encodedMark)
+    ? `"${encodedName(name)}":${text.slice(1)}`
+    : `"${name}":${trimAscii(text) || "null"}`;
 }
 
 /** Says what has happened to an encoded value, as in `encrypted with key "acme-1", and offloaded`. */

@@ -125,14 +125,14 @@ export class Counts {
   }
 
   /** Returns an encoded CountJobsResponse. */
-  response(index: number, atLeast: boolean): Uint8Array {
+  response(facts: { logIndex: bigint; atLeast?: boolean; skippedEncoded?: boolean }): Uint8Array {
     const counts = this.query.by.flatMap(({ name }, i) =>
       [...this.found[i]]
         .sort((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1))
         .slice(0, this.query.limit)
         .map(([value, count]) => ({ by: name, value, count: BigInt(count) })),
     );
-    const response = { total: BigInt(this.total), counts, atLeast, logIndex: BigInt(index) };
+    const response = { total: BigInt(this.total), counts, ...facts };
     return toBinary(CountJobsResponseSchema, create(CountJobsResponseSchema, response));
   }
 }

@@ -28,7 +28,7 @@ export class Scanner {
     private readonly payloads: PayloadReader,
     /** Is called for a job that counts as not matching, because the scan needs its payload and cannot read it. */
     private readonly onDamaged: (job: Candidate) => void,
-    /** Is called for a job that counts as not matching, because the scan needs its payload and that is encoded. */
+    /** Is called for a job whose payload the scan needs, but cannot read because it is encoded. */
     private readonly onEncoded: () => void,
   ) {}
 
@@ -56,7 +56,7 @@ export class Scanner {
       if (payload === "damaged") this.onDamaged(job);
       const isHidden = typeof payload !== "string" && isEncoded(payload);
       const isSkipped = isHidden && conditions.length > 0 && !plan.test.searchesTags;
-      if (isSkipped) this.onEncoded();
+      if (isHidden) this.onEncoded();
       const row = { payload: isHidden ? "{}" : payload, seq: job.seq };
       const match = typeof payload === "string" || isSkipped ? undefined : test.get(values, row);
       yield { job, match: match as unknown[] | undefined, payload: () => payload };

@@ -69,7 +69,7 @@ export class Searcher {
   private readonly damaged = new Set<string>();
   private untimedRows = 0;
   private names = new Map<number, string>();
-  /** Whether the running query has left out a job because its payload is encoded. */
+  /** Whether the running query has needed a payload that is encoded. */
   private skippedEncoded = false;
 
   constructor(
@@ -183,14 +183,16 @@ export class Searcher {
     return this.reading(deadlineMs, (index) => {
       const plan = this.plan(query.filter, this.loadQueues());
       const counts = new Counts(query, this.names, this.level);
-      if (counts.takeKnown(plan)) return counts.response(index, false);
+      if (counts.takeKnown(plan)) return counts.response({ logIndex: BigInt(index) });
+      let isCut = false;
       try {
         for (const row of this.matches(plan, counts.columns, counts.readsPayloads)) counts.add(row);
       } catch (cause) {
         if (!(cause instanceof TooSlow)) throw cause;
-        return counts.response(index, true);
+        isCut = true;
       }
-      return counts.response(index, this.damaged.size > 0);
+      const { skippedEncoded } = this;
+      return counts.response({ logIndex: BigInt(index), atLeast: isCut || this.damaged.size > 0, skippedEncoded });
     });
   }
 
@@ -283,10 +285,9 @@ export class Searcher {
         tags: tagsJson,
         createdAt,
       }));
-      return toBinary(
-        SearchFulltextResponseSchema,
-        create(SearchFulltextResponseSchema, { q, logIndex: BigInt(index), results, damagedJobIds: [...this.damaged] }),
-      );
+      const gaps = { damagedJobIds: [...this.damaged], skippedEncoded: this.skippedEncoded };
+      const response = create(SearchFulltextResponseSchema, { q, logIndex: BigInt(index), results, ...gaps });
+      return toBinary(SearchFulltextResponseSchema, response);
     });
   }
 

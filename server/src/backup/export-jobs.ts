@@ -4,7 +4,7 @@ import type { ArchivePlace, QueriedJob, QueueRecord, Reads } from "@corvo/engine
 import { agentOf, baseDelayMs, copiedOptionsToJson, jobStateNames, maxDelayMs, ValueUnreadable } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { decodeUtf8, encodedName, isEncoded, jobIdSequences } from "@corvo/protocol";
+import { decodeUtf8, jobIdSequences, jsonMember } from "@corvo/protocol";
 import { formats } from "@corvo/protocol/formats";
 import { ArchiveDamaged, type DamagedRange } from "@corvo/storage";
 import { defaultNamespace, Principal } from "../auth/principal.js";
@@ -180,9 +180,6 @@ async function* archivedJobs(
 }
 
 function jobText(job: QueriedJob, reads: Reads): string {
-  const json = (text: string): string => (text === "" ? "null" : text.trim());
-  const value = (name: string, text: Uint8Array): string =>
-    isEncoded(text) ? `"${encodedName(name)}":${decodeUtf8(text.subarray(1))}` : `"${name}":${json(decodeUtf8(text))}`;
   const { request, document } = job;
   const hold = job.holds.at(0);
   const agent = agentOf(job);
@@ -228,11 +225,11 @@ function jobText(job: QueriedJob, reads: Reads): string {
     cancelled_at: time(job.cancelledMs),
   };
   const documents = [
-    value("payload", job.payload),
-    `"tags":${json(request.tagsJson)}`,
-    value("checkpoint", job.checkpoint),
-    value("result", job.result),
-    `"chain_config":${json(job.chainConfigJson)}`,
+    jsonMember("payload", decodeUtf8(job.payload)),
+    jsonMember("tags", request.tagsJson),
+    jsonMember("checkpoint", decodeUtf8(job.checkpoint)),
+    jsonMember("result", decodeUtf8(job.result)),
+    jsonMember("chain_config", job.chainConfigJson),
   ];
   return `${JSON.stringify(facts).slice(0, -1)},${documents.join()}}`;
 }

@@ -1,7 +1,7 @@
 // Builds the HTTP request that delivers a task's result to its webhook, in codeQ's format.
 
 import type { WebhookDeliveryRecord } from "@corvo/engine";
-import { namespaceIn, parseJobId } from "@corvo/protocol";
+import { jsonMember, namespaceIn, parseJobId } from "@corvo/protocol";
 import { JobDamaged } from "@corvo/replica";
 import { ArchiveDamaged } from "@corvo/storage";
 import type { Message } from "../features/webhooks/deliverer.js";
@@ -32,11 +32,10 @@ export async function taskCallback(
     request: job.request,
     queue: plainQueue({ namespace: namespaceIn(job.queue) }, job.queue),
   });
-  const json = result.resultJson || "null";
   const { taskId, status, error, completedAt } = result;
   const artifacts = result.artifacts.length === 0 ? null : result.artifacts;
   const text = JSON.stringify({ taskId, eventType: command, status, result: 0, error, artifacts, completedAt });
-  const body = Buffer.from(text.replace('"result":0', () => `"result":${json}`));
+  const body = Buffer.from(text.replace('"result":0', () => jsonMember("result", result.resultJson ?? "")));
   const trace = traceHeaders(job.request.traceparent, job.request.codeqTraceState);
   return {
     url: event.url,

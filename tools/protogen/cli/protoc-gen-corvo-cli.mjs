@@ -7,7 +7,12 @@
 // packages/cli/src/commands/rpc-command.ts turns these tables into commands.
 import { getOption, ScalarType } from "@bufbuild/protobuf";
 import { createEcmaScriptPlugin, getComments, runNodeJs } from "@bufbuild/protoplugin";
-import { enumWord, restBindings, restFields } from "../../../packages/transport/src/descriptors/rest-rules.ts";
+import {
+  canBeEncoded,
+  enumWord,
+  restBindings,
+  restFields,
+} from "../../../packages/transport/src/descriptors/rest-rules.ts";
 
 const header = "// @generated from proto/ by protoc-gen-corvo-cli. Do not edit.";
 /** The fields that many requests have. The command line sets them from its common flags, or not at all. */
@@ -62,7 +67,7 @@ function printTypes(f, methods, streamed) {
     f.print(`\nexport interface ${message.name} {`);
     for (const { name, desc, rules } of restFields(message, extensions)) {
       f.print(`  ${name}${rules.always ? "" : "?"}: ${fullTypeOf(desc)};`);
-      if (rules.jsonText && /(payload|result|checkpoint|value)$/.test(name)) f.print(`  encoded_${name}?: unknown;`);
+      if (canBeEncoded({ name, rules })) f.print(`  encoded_${name}?: unknown;`);
     }
     f.print("}");
   }

@@ -6,6 +6,7 @@ import { getComments } from "@bufbuild/protoplugin";
 import { isStrictMethod } from "../../../packages/transport/src/descriptors/access.ts";
 import {
   base64Pattern,
+  canBeEncoded,
   enumWord,
   restField,
   restFields,
@@ -75,7 +76,14 @@ export class Schemas {
       this.#made.set(name, schema);
       const fields = restFields(desc, this.extensions).filter((f) => !without.has(f.desc.name));
       for (const f of fields) schema.properties[f.name] = this.field(f.desc, isResponse);
-      const required = fields.filter((f) => (isResponse ? f.rules.always : this.isRequired(f.desc))).map((f) => f.name);
+      const encodable = isResponse ? fields.filter(canBeEncoded) : [];
+      for (const { name } of encodable)
+        schema.properties[`encoded_${name}`] = {
+          type: "object",
+          description: `The envelope that takes the place of \`${name}\` if an SDK's codec has encoded it.`,
+        };
+      const isRequired = (f) => (isResponse ? f.rules.always && !encodable.includes(f) : this.isRequired(f.desc));
+      const required = fields.filter(isRequired).map((f) => f.name);
       if (required.length > 0) schema.required = required;
       if (!isResponse && relations[desc.name] !== undefined) schema.allOf = relations[desc.name];
     }

@@ -1477,8 +1477,10 @@ type SearchFulltextResponse struct {
 	// The jobs that were left out although they may match, because their payloads are damaged on disk. At most 100 are
 	// listed.
 	DamagedJobIds []string `protobuf:"bytes,102,rep,name=damaged_job_ids,json=damagedJobIds,proto3" json:"damaged_job_ids,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// True if only the tags of some jobs were searched, because the server cannot read their encoded payloads.
+	SkippedEncoded bool `protobuf:"varint,410,opt,name=skipped_encoded,json=skippedEncoded,proto3" json:"skipped_encoded,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SearchFulltextResponse) Reset() {
@@ -1537,6 +1539,13 @@ func (x *SearchFulltextResponse) GetDamagedJobIds() []string {
 		return x.DamagedJobIds
 	}
 	return nil
+}
+
+func (x *SearchFulltextResponse) GetSkippedEncoded() bool {
+	if x != nil {
+		return x.SkippedEncoded
+	}
+	return false
 }
 
 // A job that matches a full-text search.
@@ -1847,9 +1856,11 @@ type CountJobsResponse struct {
 	// higher.
 	AtLeast bool `protobuf:"varint,3,opt,name=at_least,json=atLeast,proto3" json:"at_least,omitempty"`
 	// The position in the replicated log that this response reflects.
-	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LogIndex uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// True if the filter or a field needs payloads, and the server cannot read some of them because they are encoded.
+	SkippedEncoded bool `protobuf:"varint,410,opt,name=skipped_encoded,json=skippedEncoded,proto3" json:"skipped_encoded,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CountJobsResponse) Reset() {
@@ -1908,6 +1919,13 @@ func (x *CountJobsResponse) GetLogIndex() uint64 {
 		return x.LogIndex
 	}
 	return 0
+}
+
+func (x *CountJobsResponse) GetSkippedEncoded() bool {
+	if x != nil {
+		return x.SkippedEncoded
+	}
+	return false
 }
 
 // The number of jobs that have one value of a field.
@@ -2168,12 +2186,13 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x15SearchFulltextRequest\x12\x17\n" +
 	"\x01q\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xe8\aR\x01q\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\tR\x05limit\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xb8\x01\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xe2\x01\n" +
 	"\x16SearchFulltextResponse\x12\x14\n" +
 	"\x01q\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x01q\x12:\n" +
 	"\aresults\x18\x02 \x03(\v2\x18.corvo.v1.FulltextResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xfe\x01\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\x12(\n" +
+	"\x0fskipped_encoded\x18\x9a\x03 \x01(\bR\x0eskippedEncoded\"\xfe\x01\n" +
 	"\x0eFulltextResult\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -2196,12 +2215,13 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x02by\x18\x02 \x03(\tB\f\x8a\xb5\x18\bh\b\xa2\x01\x03\x98\x01\x10R\x02by\x12!\n" +
 	"\x06prefix\x18\x03 \x01(\tB\t\x8a\xb5\x18\x05@\x01`\xff\x01R\x06prefix\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\x05R\x05limit\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x9e\x01\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xc8\x01\n" +
 	"\x11CountJobsResponse\x12\x1c\n" +
 	"\x05total\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x122\n" +
 	"\x06counts\x18\x02 \x03(\v2\x12.corvo.v1.JobCountB\x06\x8a\xb5\x18\x02\x18\x01R\x06counts\x12\x19\n" +
 	"\bat_least\x18\x03 \x01(\bR\aatLeast\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"^\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12(\n" +
+	"\x0fskipped_encoded\x18\x9a\x03 \x01(\bR\x0eskippedEncoded\"^\n" +
 	"\bJobCount\x12\x16\n" +
 	"\x02by\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02by\x12\x1c\n" +
 	"\x05value\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05value\x12\x1c\n" +

@@ -795,7 +795,7 @@ type StepStart struct {
 	// What the step does. A function needs no further field. Every other kind has its own below.
 	Kind StepKind `protobuf:"varint,3,opt,name=kind,proto3,enum=corvo.v1.StepKind" json:"kind,omitempty"`
 	// A hash of the step's input. The server only stores it, so that a replay can detect a change. An SDK with a codec
-	// encodes it, so that nobody can guess the input from it.
+	// encodes it, so that nobody can guess the input from it. Any other hash must not start with `#`.
 	Fingerprint string `protobuf:"bytes,4,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
 	// The names of the fields in the step's input, so that a replay can ignore fields that were added since. The server
 	// only stores this text. Set it only if the server lists the feature `fingerprint_fields`.

@@ -322,16 +322,18 @@ class SearchFulltextRequest(_message.Message):
     def __init__(self, q: _Optional[str] = ..., limit: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class SearchFulltextResponse(_message.Message):
-    __slots__ = ("q", "results", "log_index", "damaged_job_ids")
+    __slots__ = ("q", "results", "log_index", "damaged_job_ids", "skipped_encoded")
     Q_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     DAMAGED_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
+    SKIPPED_ENCODED_FIELD_NUMBER: _ClassVar[int]
     q: str
     results: _containers.RepeatedCompositeFieldContainer[FulltextResult]
     log_index: int
     damaged_job_ids: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, q: _Optional[str] = ..., results: _Optional[_Iterable[_Union[FulltextResult, _Mapping]]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
+    skipped_encoded: bool
+    def __init__(self, q: _Optional[str] = ..., results: _Optional[_Iterable[_Union[FulltextResult, _Mapping]]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ..., skipped_encoded: _Optional[bool] = ...) -> None: ...
 
 class FulltextResult(_message.Message):
     __slots__ = ("id", "queue", "state", "payload", "tags", "created_at")
@@ -382,16 +384,18 @@ class CountJobsRequest(_message.Message):
     def __init__(self, filter: _Optional[_Union[SearchFilter, _Mapping]] = ..., by: _Optional[_Iterable[str]] = ..., prefix: _Optional[str] = ..., limit: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class CountJobsResponse(_message.Message):
-    __slots__ = ("total", "counts", "at_least", "log_index")
+    __slots__ = ("total", "counts", "at_least", "log_index", "skipped_encoded")
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     COUNTS_FIELD_NUMBER: _ClassVar[int]
     AT_LEAST_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    SKIPPED_ENCODED_FIELD_NUMBER: _ClassVar[int]
     total: int
     counts: _containers.RepeatedCompositeFieldContainer[JobCount]
     at_least: bool
     log_index: int
-    def __init__(self, total: _Optional[int] = ..., counts: _Optional[_Iterable[_Union[JobCount, _Mapping]]] = ..., at_least: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
+    skipped_encoded: bool
+    def __init__(self, total: _Optional[int] = ..., counts: _Optional[_Iterable[_Union[JobCount, _Mapping]]] = ..., at_least: _Optional[bool] = ..., log_index: _Optional[int] = ..., skipped_encoded: _Optional[bool] = ...) -> None: ...
 
 class JobCount(_message.Message):
     __slots__ = ("by", "value", "count")

@@ -816,6 +816,7 @@ export interface CountJobsResponse {
   counts: JobCount[];
   at_least?: boolean;
   log_index?: number;
+  skipped_encoded?: boolean;
 }
 
 export interface SearchFulltextResponse {
@@ -823,6 +824,7 @@ export interface SearchFulltextResponse {
   results: FulltextResult[];
   log_index?: number;
   damaged_job_ids?: string[];
+  skipped_encoded?: boolean;
 }
 
 export interface RebuildViewResponse {

@@ -190,6 +190,11 @@ export function restFields(message: DescMessage, extensions: RestExtensions): Re
   return message.fields.map((f) => restField(f, extensions)).filter((f) => !f.rules.hidden);
 }
 
+/** Reports whether a response can have an encoded value in place of this field, under a name such as `encoded_payload`. */
+export function canBeEncoded({ name, rules }: Pick<RestField, "name" | "rules">): boolean {
+  return rules.jsonText && /(payload|result|checkpoint|value)$/.test(name);
+}
+
 /**
  * Returns a field with its REST name. That is `rest_name` if it is set, and otherwise the proto name, without `_json`
  * for JSON text.

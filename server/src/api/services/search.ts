@@ -71,6 +71,7 @@ export const searchService = (deps: ServiceDeps) =>
       );
       const response = fromBinary(SearchFulltextResponseSchema, found);
       shownJobs(call, response.results);
+      warnOfEncoded(call, response);
       return warnOfDamage(call, response);
     },
     async rebuildView() {
@@ -126,6 +127,7 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
   checkQueueIsNoPattern(deps, call, filter, "filter.queue");
   const response = fromBinary(CountJobsResponseSchema, counted);
   for (const one of response.counts) if (one.by === "queue") one.value = ownName(who, one.value);
+  warnOfEncoded(call, response);
   return response;
 }
 

@@ -403,7 +403,7 @@ export type StepStart = Message<"corvo.v1.StepStart"> & {
 
   /**
    * A hash of the step's input. The server only stores it, so that a replay can detect a change. An SDK with a codec
-   * encodes it, so that nobody can guess the input from it.
+   * encodes it, so that nobody can guess the input from it. Any other hash must not start with `#`.
    *
    * @generated from field: string fingerprint = 4;
    */
