@@ -70,7 +70,7 @@ func (d *Delivery) encoded(ack *corvov1.AckBatchItem) (*corvov1.AckBatchItem, *o
 		d.mu.Lock()
 		isLost := d.lostBy != nil
 		d.mu.Unlock()
-		if isLost || !w.inner.RetryLater(w.inner.Over, "codec", transport.ToError(w.inner.Over, err), failures) {
+		if isLost || !core.MayEncodeLater(err) || !w.inner.RetryLater(w.inner.Over, "codec", transport.ToError(w.inner.Over, err), failures) {
 			return nil, &outcome{kind: outcomeFail, cause: err}
 		}
 	}

@@ -35,6 +35,9 @@ func (j *JobInfo) ReadResult(result any) error {
 		message := "job " + j.ID + " has completed, but its result could not be stored: " + j.ResultError
 		return &Error{Reason: ResultNotStored, Code: "failed_precondition", Message: message}
 	}
+	if slices.Contains(j.HiddenFields, "result") {
+		return &Error{Reason: PermissionDenied, Code: "permission_denied", Message: "you need the permission data:read for the result of job " + j.ID}
+	}
 	if core.IsEncoded(string(j.Result)) {
 		return &Error{Reason: CodecFailed, Code: "failed_precondition", Message: "the result of job " + j.ID + " is encoded; add its codec with WithCodec"}
 	}

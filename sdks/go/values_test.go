@@ -274,3 +274,10 @@ func TestMiddlewareThatWrapsASuccessDoesNotRepeatIt(t *testing.T) {
 		t.Errorf("the job is %s after attempt %d", job.State, job.Attempt)
 	}
 }
+
+func TestReadResultFailsForAHiddenResult(t *testing.T) {
+	job := corvo.JobInfo{State: "completed", HiddenFields: []string{"payload", "result"}}
+	if err := job.ReadResult(new(int)); !errors.Is(err, corvo.PermissionDenied) {
+		t.Fatalf("got %v", err)
+	}
+}

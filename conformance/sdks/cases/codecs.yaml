@@ -81,6 +81,19 @@
     - { acted: {}, gives: $acted }
     - { rest: { path: "jobs/${job.id}" }, gives: { json: { result: null, encoded_result: $any } } }
 
+- name: "the result of {what} without a key is not encoded for ever"
+  tags: [sdk]
+  each:
+    - { what: a step of a job, program: [{ step: once, program: [{ return: long }] }], tags: { customer: gone }, state: parked, acted: [once] }
+    - { what: a job, program: [{ return: long }], tags: { customer: gone }, state: dead, acted: [] }
+    - { what: an untagged job, program: [{ return: long }], tags: { other: tag }, state: dead, acted: [] }
+  steps:
+    - { enqueue: { queue: =q, payload: plain, options: { maxAttempts: 1, tags: $tags } }, as: job }
+    - connect: { codec: { keyTag: customer, keys: { acme: 1 } } }
+    - deploy: { =q: $program }
+    - { reaches: $state, gives: { errors: [{ error: /could not encode.*key/ }] } }
+    - { acted: {}, gives: $acted }
+
 - name: an undo job gets its payload and its step's result decoded
   tags: [sdk]
   steps:
@@ -122,7 +135,8 @@
   steps:
     - { enqueue: { queue: =q, payload: old, options: { uniqueKey: one } }, as: job }
     - connect: { codec: *offload }
-    - { changeJob: { queue: =q, uniqueKey: one, payload: new }, fails: { reason: INVALID_ARGUMENT } }
-    - changeJob: { jobId: $job.id, payload: new }
+    - changeJob: { jobId: $job.id, payload: second }
+    - { findJob: { queue: =q, uniqueKey: one }, gives: { payload: second } }
+    - changeJob: { queue: =q, uniqueKey: one, payload: new }
     - { rest: { path: "jobs/${job.id}" }, gives: { json: { payload: null, encoded_payload: $any } } }
     - { job: { id: $job.id }, gives: { payload: new } }

@@ -3395,6 +3395,10 @@ type JobCounts struct {
 	// AtLeast is true if the server stopped counting early or could not read a damaged payload, so that the real
 	// counts may be higher.
 	AtLeast bool
+
+	// SkippedEncoded is true if the filter or a field needs payloads, and the server cannot read some of them
+	// because they are encoded.
+	SkippedEncoded bool
 }
 
 // JobCount is the number of jobs that have one value of a field.
@@ -3417,6 +3421,10 @@ type TextMatches struct {
 	// DamagedJobIDs lists the jobs that were left out although they may match, because their payloads are damaged
 	// on disk. At most 100 are listed.
 	DamagedJobIDs []string
+
+	// SkippedEncoded is true if only the tags of some jobs were searched, because the server cannot read their
+	// encoded payloads.
+	SkippedEncoded bool
 }
 
 // TextMatch is a job that matches a full-text search.
@@ -5435,6 +5443,7 @@ func decodeJobCounts(message *corvov1.CountJobsResponse) (value JobCounts) {
 	value.Total = message.GetTotal()
 	value.Counts = convert.MapList(message.GetCounts(), func(item *corvov1.JobCount) JobCount { return decodeJobCount(item) })
 	value.AtLeast = message.GetAtLeast()
+	value.SkippedEncoded = message.GetSkippedEncoded()
 	return value
 }
 
@@ -5454,6 +5463,7 @@ func decodeTextMatches(message *corvov1.SearchFulltextResponse) (value TextMatch
 	}
 	value.Results = convert.MapList(message.GetResults(), func(item *corvov1.FulltextResult) TextMatch { return decodeTextMatch(item) })
 	value.DamagedJobIDs = message.GetDamagedJobIds()
+	value.SkippedEncoded = message.GetSkippedEncoded()
 	return value
 }
 

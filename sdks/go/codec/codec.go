@@ -61,7 +61,7 @@ func (Encryption) Name() string { return "encryption" }
 func (e Encryption) Encode(ctx context.Context, text string, job Context) (*Encoded, error) {
 	id := e.KeyID(job)
 	if id == "" || len(id) > keyIDBytesMax {
-		return nil, fmt.Errorf("invalid key ID %q: KeyID must return 1 to %d bytes of text", id, keyIDBytesMax)
+		return nil, core.NoUsableKey(fmt.Sprintf("invalid key ID %q: KeyID must return 1 to %d bytes of text", id, keyIDBytesMax))
 	}
 	key, gcm, err := e.cipherOf(ctx, id)
 	if err != nil {
@@ -96,9 +96,9 @@ func (e Encryption) cipherOf(ctx context.Context, id string) ([]byte, cipher.AEA
 	case err != nil:
 		return nil, nil, err
 	case key == nil:
-		return nil, nil, fmt.Errorf("there is no key %q", id)
+		return nil, nil, core.NoUsableKey(fmt.Sprintf("there is no key %q", id))
 	case len(key) != keyBytes:
-		return nil, nil, fmt.Errorf("the key %q must have %d bytes, not %d", id, keyBytes, len(key))
+		return nil, nil, core.NoUsableKey(fmt.Sprintf("the key %q must have %d bytes, not %d", id, keyBytes, len(key)))
 	}
 	block, _ := aes.NewCipher(key) // the size is valid
 	gcm, err := cipher.NewGCM(block)

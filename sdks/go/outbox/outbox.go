@@ -63,8 +63,8 @@ func Row(payload corvo.Payload, options ...corvo.EnqueueOption) (key, job string
 	return row(context.Background(), payload, options)
 }
 
-// Encoded returns a payload that the functions of this package encode with the client's codec. Without it, they store the
-// job in plain text.
+// Encoded returns a payload that the functions of this package encode with the client's codec. While a client has a
+// codec, they accept no other payload.
 func Encoded(client *corvo.Client, payload corvo.Payload) corvo.Payload {
 	return encodedPayload{payload, core.Reveal(client).Coder}
 }
@@ -83,6 +83,10 @@ func row(ctx context.Context, payload corvo.Payload, options []corvo.EnqueueOpti
 	wrapped, isWrapped := payload.(encodedPayload)
 	if isWrapped {
 		payload = wrapped.Payload
+	} else {
+		for range core.OpenCoders.Range {
+			return "", "", core.Invalid("payload", "would be stored without the codec of your client: wrap it with outbox.Encoded")
+		}
 	}
 	request, err := core.Reveal(corvo.NewJob{}).Request(corvo.Add(payload, options...))
 	if err != nil {

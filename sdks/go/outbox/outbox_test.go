@@ -64,6 +64,9 @@ func TestEncodedAppliesTheCodecOfAClient(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
+	if _, job, err := outbox.Row(corvo.To("mail", "secret")); !errors.Is(err, corvo.InvalidArgument) {
+		t.Fatalf("without the codec: got %s, %v", job, err)
+	}
 	_, job, err := outbox.Row(outbox.Encoded(client, corvo.To("mail", "secret")))
 	var fields map[string]json.RawMessage
 	if err != nil || json.Unmarshal([]byte(job), &fields) != nil || fields["payload"] != nil {

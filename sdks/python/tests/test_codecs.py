@@ -2,6 +2,8 @@
 
 import asyncio
 import json
+from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
 from handlers import shouts
@@ -17,7 +19,7 @@ async def get(name: str) -> bytes:
     return objects[name]
 
 
-codec = corvo.offload(put=lambda name, content, _: objects.update({name: content}), get=get, above_bytes=0)
+codec = corvo.offload(put=lambda name, content: objects.update({name: content}), get=get, above_bytes=0)
 
 
 async def test_a_handler_in_a_process_uses_the_codec_of_its_worker(server: RealServer, client: corvo.Client) -> None:
@@ -39,3 +41,13 @@ def test_the_blocking_client_and_the_outbox_encode(server: RealServer, queue: st
         row = json.loads(corvo.outbox.row(queue, "secret", codec=codec).job)
         assert "payload" not in row
         assert client.decode("#" + json.dumps(row["encoded_payload"])) == '"secret"'
+        with pytest.raises(TypeError, match="would be stored without it"):
+            corvo.outbox.row(queue, "secret")
+    assert "secret" in corvo.outbox.row(queue, "secret").job
+
+
+async def test_a_hidden_result_is_no_empty_result(client: corvo.Client, queue: str) -> None:
+    job = await client.job((await client.enqueue(queue, 1)).id)
+    hidden = replace(job, state="completed", hidden_fields=["payload", "result"])
+    with patch.object(client._job_waiters, "finished", return_value=hidden), pytest.raises(corvo.PermissionDeniedError):
+        await client.finished(job.id, shouts)

@@ -43,6 +43,8 @@ def work(what, job):
 @corvo.job(os.environ["QUEUE"] + "-nightly", schedule=corvo.Cron("0 3 * * *"))
 def nightly(): ...
 
+backwards = corvo.Codec("backwards", lambda text, _: corvo.Encoded(text[::-1]), lambda encoded: encoded.data[::-1])
+
 alias, without_handler = work, corvo.define_job("other")
 """
 PID_1 = ("unshare", "--map-root-user", "--pid", "--kill-child")
@@ -82,6 +84,12 @@ async def test_it_runs_logs_and_drains_as_pid_1(worker, client: corvo.Client, qu
         assert await program.exit_code() == 0
     assert (await client.job(waiting.id)).result == {"pid": 1, "state": "shared", "version": "first"}
     assert (await client.schedules.get(f"{queue}-nightly")).cron == "0 3 * * *"
+
+
+async def test_it_takes_a_codec(worker, client: corvo.Client, queue: str) -> None:
+    added = await client.enqueue(queue, "plain")
+    async with worker("--codec", "tasks:backwards"):
+        assert '"backwards"' in (await client.finished(added.id)).result_json
 
 
 async def test_a_signal_during_the_imports_ends_pid_1(worker, tmp_path: Path) -> None:

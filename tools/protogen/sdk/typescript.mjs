@@ -306,8 +306,9 @@ function method(call, doc) {
     "    };",
     changes &&
       [...args, ...options].some(({ field }) => /^(payload|result|checkpoint|value)_json$/.test(field.name)) &&
-      '    await this.caller.coder?.encodeFor(request.jobId ?? "", request, options.requestId);',
+      "    await this.caller.coder?.encodeFor(request, request, options.requestId);",
     `    ${result ? "const response = " : ""}${send};`,
+    single === "JobInfo" && "    await this.caller.coder?.decodeValues(response.job);",
     result && `    return ${returned};`,
     "  }",
   ];

@@ -35,6 +35,24 @@ type CodecContext struct {
 // Encoded is codec.Encoded.
 type Encoded struct{ Data, KeyID string }
 
+// NoUsableKey says that a value's key is missing or invalid.
+type NoUsableKey string
+
+func (e NoUsableKey) Error() string { return string(e) }
+
+type panicked struct{ value any }
+
+func (e panicked) Error() string { return fmt.Sprint("panic: ", e.value) }
+
+// MayEncodeLater reports whether the same value may be encoded later, for example when a store is up again.
+func MayEncodeLater(err error) bool {
+	return !errors.As(err, new(NoUsableKey)) && !errors.As(err, new(panicked))
+}
+
+// OpenCoders has the coder of each client that has not been closed as a key. While there is one, an outbox must be told how
+// to store its jobs.
+var OpenCoders sync.Map
+
 // EncodedMark comes before the envelope of an encoded value. JSON never starts with it.
 const EncodedMark = "#"
 
@@ -137,7 +155,7 @@ var errLacksCodec = errors.New("this client does not have that codec; add it wit
 func guarded[T any](call func() (T, error)) (result T, err error) {
 	defer func() {
 		if value := recover(); value != nil {
-			err = fmt.Errorf("panic: %v", value)
+			err = panicked{value}
 		}
 	}()
 	return call()

@@ -68,6 +68,9 @@ func (l *Link) update(ctx context.Context, update *corvov1.StepUpdate) (*corvov1
 	}
 	update = proto.CloneOf(update) // the execution compares its own messages with the records
 	owner, err := l.encodeFinishes(ctx, update)
+	if !core.MayEncodeLater(err) {
+		return &corvov1.StepUpdateResult{Action: corvov1.StepAction_STEP_ACTION_PARK}, transport.ToError(ctx, err)
+	}
 	if err != nil {
 		return new(corvov1.StepUpdateResult), transport.ToError(ctx, err)
 	}
@@ -88,7 +91,7 @@ func (l *Link) encodeFinishes(ctx context.Context, update *corvov1.StepUpdate) (
 		for i := 0; err == nil && i < len(update.Finish); i++ {
 			err = l.client.Coder.EncodeValues(ctx, update.Finish[i], owner, "")
 		}
-		if err == nil || !l.worker.RetryLater(ctx, "codec", transport.ToError(ctx, err), failures) {
+		if err == nil || !core.MayEncodeLater(err) || !l.worker.RetryLater(ctx, "codec", transport.ToError(ctx, err), failures) {
 			return owner, err
 		}
 	}

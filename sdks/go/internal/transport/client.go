@@ -89,6 +89,9 @@ func New(o Options) (*Client, error) {
 	if o.FollowsLeader {
 		servers.probe = c.probeLeader
 	}
+	if o.Coder != nil {
+		core.OpenCoders.Store(o.Coder, nil)
+	}
 	return c, nil
 }
 
@@ -98,4 +101,7 @@ func Service[S any](c *Client, create func(connect.HTTPClient, string, ...connec
 }
 
 // Close closes all connections, and ends the running calls.
-func (c *Client) Close() { c.end(errors.New("the client is closed")) }
+func (c *Client) Close() {
+	core.OpenCoders.Delete(c.Coder)
+	c.end(errors.New("the client is closed"))
+}

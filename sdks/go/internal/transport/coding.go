@@ -13,9 +13,6 @@ import (
 
 // OwnerOf returns the queue and the tags of a job. It reads the job unless this client has fetched it lately.
 func (c *Client) OwnerOf(ctx context.Context, jobID string) (core.Owner, error) {
-	if jobID == "" {
-		return core.Owner{}, core.Invalid("job_id", "is required with a codec, which needs the job's queue and tags")
-	}
 	if owner := c.Coder.Recall(jobID); owner.Queue != "" {
 		return owner, nil
 	}
@@ -55,6 +52,16 @@ func (c *Client) Encode(ctx context.Context, request proto.Message) (err error) 
 		}
 	case *corvov1.CommitRequest:
 		return c.encodeFor(ctx, r.JobId, r, seed, r.Jobs...)
+	case *corvov1.ChangeJobRequest:
+		if r.JobId != "" || r.PayloadJson == "" {
+			return c.encodeFor(ctx, r.JobId, r, seed)
+		}
+		key := &corvov1.FindJobRequest{IdempotencyKey: r.IdempotencyKey, Queue: r.Queue, UniqueKey: r.UniqueKey}
+		found, err := callUnchanged(ctx, c, c.jobs.FindJob, key)
+		if err != nil {
+			return err
+		}
+		return c.Coder.EncodeValues(ctx, r, core.Owner{Queue: found.GetJob().GetQueue(), TagsJSON: found.GetJob().GetTagsJson()}, seed)
 	case interface{ GetJobId() string }:
 		return c.encodeFor(ctx, r.GetJobId(), request, seed)
 	default:
@@ -81,8 +88,8 @@ func (c *Client) encodeFor(ctx context.Context, jobID string, message proto.Mess
 // decode leaves lists such as searches encoded, because their values can be large.
 func (c *Client) decode(ctx context.Context, response any) error {
 	switch r := response.(type) {
-	case *corvov1.GetJobResponse:
-		return core.DecodeValues(ctx, c.Coder, r.Job)
+	case interface{ GetJob() *corvov1.Job }:
+		return core.DecodeValues(ctx, c.Coder, r.GetJob())
 	case *corvov1.BulkGetJobsResponse:
 		return core.DecodeValues(ctx, c.Coder, r.Jobs...)
 	case *corvov1.ListStepsResponse:

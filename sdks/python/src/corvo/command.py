@@ -129,6 +129,8 @@ def main() -> None:
     parser.add_argument("--server", metavar="URL", help=text)
     text = "the namespace to work in (default: CORVO_NAMESPACE, or else the API key's namespace)"
     parser.add_argument("--namespace", metavar="NAME", help=text)
+    text = "the codec, or list of codecs, that encrypts or offloads the values of jobs"
+    parser.add_argument("--codec", metavar="MODULE:NAME", help=text)
     add_options(parser)
     try:
         exit_soon(run(parser.parse_args(), _load, Path.cwd()))
@@ -143,7 +145,7 @@ def _load(options: Namespace) -> Application:
     if empty := [module.__name__ for module in modules if not find_jobs([module])]:
         remedy = "Name the modules that define or import handlers with @corvo.job."
         raise CommandError(f"no jobs found in {', '.join(empty)}. {remedy}")
-    connection = {"url": options.server, "namespace": options.namespace}
+    connection = {"url": options.server, "namespace": options.namespace, "codec": _import_codec(options.codec)}
     return Application(find_jobs(modules), connection, import_hook(options.around_job))
 
 
@@ -227,6 +229,16 @@ def import_hook(path: str | None) -> Any:
     if not callable(hook):
         raise CommandError(f"{path!r} is not a function. Write it as MODULE:NAME, such as myapp.tasks:lifespan.", 2)
     return hook
+
+
+def _import_codec(path: str | None) -> Any:
+    if path is None:
+        return None
+    module, _, name = path.partition(":")
+    codec = getattr(import_module(module), name, None)
+    if codec is None:
+        raise CommandError(f"{path!r} is not a codec. Write it as MODULE:NAME, such as myapp.tasks:codec.", 2)
+    return codec
 
 
 def find_jobs(modules: Iterable[ModuleType]) -> list[JobDefinition[Any, Any]]:

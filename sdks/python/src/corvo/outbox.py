@@ -18,6 +18,7 @@ from ._core.coder import Coder
 from ._core.payload import ENCODED_MARK
 from ._jobs.job import JobDefinition, enqueue_request
 from ._jobs.job_options_gen import EnqueueOptions
+from ._transport.coding import open_codings
 
 __all__ = ["Row", "add", "add_async", "row"]
 
@@ -55,7 +56,7 @@ def add[In](
             Django's `connection`. In autocommit mode, it must have an open transaction.
         job: A definition, or the name of a queue.
         payload: A value of the definition's type.
-        codec: The codec that you pass to `connect`, if you have one.
+        codec: The codec that you pass to `connect`. While a client has one, this is required, and `[]` means none.
         **options: The options of `enqueue`, except for `request_id`. A `delay` counts from the moment at which the
             relay sends the job.
 
@@ -93,6 +94,8 @@ def row[In](
         raise ValueError("request_id cannot be used in an outbox: use idempotency_key instead")
     if codec is not None:
         Coder(codec).encode_jobs([request])
+    elif open_codings:
+        raise TypeError("a client has a codec, but this job would be stored without it: pass the argument codec")
     fields = MessageToDict(request, preserving_proto_field_name=True)
     if request.codeq_trace_state:
         fields["tracestate"] = fields.pop("codeq_trace_state")

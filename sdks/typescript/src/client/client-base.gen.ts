@@ -407,6 +407,7 @@ export class ClientBase extends WorkCalls {
       uniqueKey: options.uniqueKey === undefined ? undefined : convert.checkedType("uniqueKey", options.uniqueKey, "string"),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(jobPb.JobService).findJob(request, call));
+    await this.caller.coder?.decodeValues(response.job);
     return decodeJobInfo(response.job ?? create(jobPb.JobSchema));
   }
 
@@ -578,7 +579,7 @@ export class ClientBase extends WorkCalls {
       payloadJson: options.payload === undefined ? undefined : jsonText(options.payload, "payload"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
     };
-    await this.caller.coder?.encodeFor(request.jobId ?? "", request, options.requestId);
+    await this.caller.coder?.encodeFor(request, request, options.requestId);
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).changeJob({ ...request, requestId }, call));
     return decodeChangedJob(response);
   }

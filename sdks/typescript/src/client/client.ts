@@ -5,7 +5,7 @@ import { eventTypes } from "@corvo/gen/corvo/event-types.js";
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type CallOptions, type ChangeOptions, callOptionNames, changeOptionNames } from "../core/calls.js";
-import type { Owner } from "../core/coder.js";
+import type { JobName, Owner } from "../core/coder.js";
 import type { JobId } from "../core/enqueued.js";
 import { CorvoError, reportDamaged, toCorvoError } from "../core/errors.js";
 import { jsonText } from "../core/json.js";
@@ -98,18 +98,15 @@ export class CorvoClient extends ClientBase {
    */
   async job<Result = unknown>(id: JobId<Result>, options: CallOptions = {}): Promise<JobInfo<Result>> {
     checkOptions("job", options, callOptionNames);
-    return this.decoded(await this.storedJob(id, options)) as Promise<JobInfo<Result>>;
+    const job = await this.storedJob(id, options);
+    await this.coder?.decodeValues(job);
+    return job as JobInfo<Result>;
   }
 
   /** @internal Returns what a codec may know about a job. */
-  ownerOf(id: string): Promise<Owner> {
-    return this.storedJob(id, {});
-  }
-
-  private async decoded(job: JobInfo): Promise<JobInfo> {
-    await this.coder?.decodeValues(job);
-    await this.coder?.decodeValues(job.undoing);
-    return job;
+  async ownerOf({ jobId, idempotencyKey, queue, uniqueKey }: JobName): Promise<Owner> {
+    if (jobId !== undefined) return this.storedJob(jobId, {});
+    return (await this.repeat({}, (call) => this.rpc.jobs.findJob({ idempotencyKey, queue, uniqueKey }, call))).job!;
   }
 
   /**
@@ -143,7 +140,7 @@ export class CorvoClient extends ClientBase {
       reportDamaged(damagedJobIds, options.onDamaged);
       found.push(...jobs.map(decodeJobInfo));
     }
-    await this.coder?.each(found, async (job) => void (await this.decoded(job)));
+    await this.coder?.each(found, (job) => this.coder!.decodeValues(job));
     return found;
   }
 
@@ -190,9 +187,9 @@ export class CorvoClient extends ClientBase {
   ): Promise<JobInfo<Result>> {
     checkOptions("finished", options, { signal: true });
     this.waiters ??= new JobWaiters(this.caller, this.life.signal);
-    return this.decoded(await this.waiters.finished(checkedText(id, "jobId"), options.signal)) as Promise<
-      JobInfo<Result>
-    >;
+    const job = await this.waiters.finished(checkedText(id, "jobId"), options.signal);
+    await this.coder?.decodeValues(job);
+    return job as JobInfo<Result>;
   }
 
   /**

@@ -2,7 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 import { readFileSync } from "node:fs";
-import type { Codec } from "../core/codec.js";
+import { type Codec, openCodingClients } from "../core/codec.js";
 import { Coder } from "../core/coder.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import type { RetryPolicy } from "../core/retry.js";
@@ -75,7 +75,7 @@ export function connect(options: ConnectOptions = {}): CorvoClient {
     apiKey: options.apiKey ?? env.CORVO_API_KEY,
     namespace: options.namespace ?? env.CORVO_NAMESPACE,
   };
-  const coder = options.codec === undefined ? undefined : new Coder(options.codec, (id) => client.ownerOf(id));
+  const coder = options.codec === undefined ? undefined : new Coder(options.codec, (name) => client.ownerOf(name));
   const follows = choice("followLeader", options.followLeader, "CORVO_FOLLOW_LEADER", [true, false]);
   const { routes, close } = openTransport(connecting, { probeLeader: follows ? probeLeader : undefined });
   const openEnqueuer = (policy: RetryPolicy): Enqueuer | undefined => {
@@ -87,16 +87,13 @@ export function connect(options: ConnectOptions = {}): CorvoClient {
   const warn = (message: string) => process.emitWarning(message, "CorvoWarning");
   const node = { connecting, routes, openEnqueuer, warn };
   const { requestTimeoutMs, tries, backoff } = options;
-  const { transport } = routes;
-  const client: CorvoClient = new CorvoClient({
-    requestTimeoutMs,
-    tries,
-    backoff,
-    transport,
-    node,
-    coder,
-    onClose: close,
-  });
+  const onClose = () => {
+    openCodingClients.delete(client);
+    close();
+  };
+  const retries = { requestTimeoutMs, tries, backoff };
+  const client: CorvoClient = new CorvoClient({ ...retries, transport: routes.transport, node, coder, onClose });
+  if (coder) openCodingClients.add(client);
   return client;
 }
 

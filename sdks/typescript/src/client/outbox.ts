@@ -2,8 +2,7 @@
 // `corvo outbox relay` moves committed rows to Corvo.
 import { type JsonValue, toJson } from "@bufbuild/protobuf";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { isEncoded } from "../core/codec.js";
-import type { Coder } from "../core/coder.js";
+import { isEncoded, openCodingClients } from "../core/codec.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
 import type { EnqueueOptions } from "../jobs/job-options.gen.js";
 import { applySchema, enqueueRequest } from "../jobs/requests.js";
@@ -63,8 +62,8 @@ function row<Payload>(...job: JobArguments<Payload>): OutboxRow {
 }
 
 /**
- * Enqueues jobs in a transaction of your own database, so that a job exists only if the transaction commits. It applies no
- * codec, so use `outbox.encodedBy(client)` if you have one.
+ * Enqueues jobs in a transaction of your own database, so that a job exists only if the transaction commits. If your
+ * client has a codec, use `outbox.encodedBy(client)`.
  */
 export const outbox = { add, row, encodedBy };
 
@@ -78,20 +77,19 @@ export interface EncodingOutbox {
 
 /** Returns an outbox that encodes jobs with a client's codec. It sends no request through that client. */
 function encodedBy(client: CorvoClient): EncodingOutbox {
-  const { coder } = client;
   return {
     add(tx, ...job) {
       const transaction = transactionOf(tx);
       assertOpen(transaction);
-      if (!transaction.isSync) return addAsync(job, transaction, coder);
+      if (!transaction.isSync) return addAsync(job, transaction, client);
       throw new TypeError("A SQLite transaction cannot wait for a codec. Await row() before it, and insert that.");
     },
-    row: async (...job) => build(job, coder),
+    row: async (...job) => build(job, client),
   };
 }
 
-async function addAsync(job: JobArguments<unknown>, transaction: Transaction, coder?: Coder) {
-  const built = build(job, coder);
+async function addAsync(job: JobArguments<unknown>, transaction: Transaction, client?: CorvoClient) {
+  const built = build(job, client);
   // Without an asynchronous schema, the row is inserted before the caller can go on to commit.
   const values = built instanceof Promise ? await built : built;
   assertOpen(transaction); // It may have ended during the validation.
@@ -109,8 +107,11 @@ function addSync(job: JobArguments<unknown>, transaction: Transaction): string {
 /** Builds a row from the request that `enqueue` would send. It is a promise only with a codec or an asynchronous schema. */
 function build(
   [job, payload, options = {}]: [AnyJob, unknown, EnqueueOptions?],
-  coder?: Coder,
+  client?: CorvoClient,
 ): OutboxRow | Promise<OutboxRow> {
+  if (!client && openCodingClients.size > 0)
+    throw new TypeError("A client has a codec, but this job would be stored without it. Use outbox.encodedBy(client).");
+  const coder = client?.coder;
   const request = enqueueRequest(job, payload, options);
   if (request.requestId !== "")
     throw new RangeError("The requestId option cannot be used in an outbox. Use idempotencyKey instead.");

@@ -32,3 +32,9 @@ export interface Codec {
 export const encodedMark = "#";
 
 export const isEncoded = (text: string | undefined): text is string => text?.[0] === encodedMark;
+
+/** Says that a value's key is missing or invalid. Unlike a failure of a store or a vault, this does not pass with time. */
+export class NoUsableKey extends Error {}
+
+/** The clients with a codec that have not been closed. While there is one, an outbox must be told how to store its jobs. */
+export const openCodingClients = new Set<unknown>();

@@ -1,6 +1,6 @@
 // The two codecs that come with the SDK. The Go and Python SDKs have the same formats: see conformance/sdks/CODECS.md.
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomFillSync } from "node:crypto";
-import type { Codec, CodecContext } from "./codec.js";
+import { type Codec, type CodecContext, NoUsableKey } from "./codec.js";
 import { checkOptions } from "./option-names.js";
 
 /** The options of `encryption`. */
@@ -25,11 +25,7 @@ export function encryption(options: EncryptionOptions): Codec {
   return {
     name: "encryption",
     async encode(text, context) {
-      const keyId = typeof options.keyId === "function" ? await options.keyId(context) : options.keyId;
-      if (typeof keyId !== "string" || keyId === "" || Buffer.byteLength(keyId) > keyIdBytesMax)
-        throw new Error(
-          `Invalid key ID ${JSON.stringify(keyId)}: keyId must return 1 to ${keyIdBytesMax} bytes of text.`,
-        );
+      const keyId = await keyIdFor(options, context);
       const key = checkedKey(keyId, await options.key(keyId));
       const iv = context.seed === undefined ? randomIv() : derivedIv(key, context.seed, text);
       const cipher = createCipheriv(cipherName, key, iv);
@@ -52,10 +48,21 @@ export function encryption(options: EncryptionOptions): Codec {
   };
 }
 
+async function keyIdFor({ keyId }: EncryptionOptions, context: CodecContext): Promise<string> {
+  let id: unknown;
+  try {
+    id = typeof keyId === "function" ? await keyId(context) : keyId;
+  } catch (cause) {
+    throw new NoUsableKey(cause instanceof Error ? cause.message : String(cause), { cause });
+  }
+  if (typeof id === "string" && id !== "" && Buffer.byteLength(id) <= keyIdBytesMax) return id;
+  throw new NoUsableKey(`Invalid key ID ${JSON.stringify(id)}: keyId must return 1 to ${keyIdBytesMax} bytes of text.`);
+}
+
 function checkedKey(id: string, key: Uint8Array | undefined): Uint8Array {
-  if (key == null) throw new Error(`There is no key "${id}".`);
+  if (key == null) throw new NoUsableKey(`There is no key "${id}".`);
   if (key instanceof Uint8Array && key.length === keyBytes) return key;
-  throw new Error(`The key "${id}" must be a Buffer or a Uint8Array of ${keyBytes} bytes.`);
+  throw new NoUsableKey(`The key "${id}" must be a Buffer or a Uint8Array of ${keyBytes} bytes.`);
 }
 
 /** One call for many IVs is much cheaper than a call for each. */

@@ -1,6 +1,6 @@
 // Applies a client's codecs to the values in its requests and responses. conformance/sdks/CODECS.md describes the envelope.
 import type { EnqueueRequest, FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type Codec, type CodecContext, encodedMark, isEncoded } from "./codec.js";
+import { type Codec, type CodecContext, encodedMark, isEncoded, NoUsableKey } from "./codec.js";
 import { CorvoError } from "./errors.js";
 import { parseWithBigInts } from "./json.js";
 
@@ -16,6 +16,9 @@ export interface Owner {
   readonly tagsJson: string;
   readonly stableKey?: string;
 }
+
+/** Names a job by its ID or by one of its keys. */
+export type JobName = { jobId?: string; idempotencyKey?: string; queue?: string; uniqueKey?: string };
 
 const valueFields = ["payloadJson", "checkpointJson", "resultJson", "valueJson"] as const;
 type Values = { [Field in (typeof valueFields)[number]]?: string };
@@ -34,7 +37,7 @@ export class Coder {
 
   constructor(
     codec: Codec | readonly Codec[],
-    private readonly readJob: (id: string) => Promise<Owner>,
+    private readonly readJob: (name: JobName) => Promise<Owner>,
   ) {
     this.codecs = [codec].flat();
     if (!this.codecs.every((one) => one?.name && typeof one.encode === "function" && typeof one.decode === "function"))
@@ -84,7 +87,8 @@ export class Coder {
   }
 
   /** Decodes all values of a message. An object of the SDK also has each value in parsed form, which this fills in. */
-  async decodeValues(message: Values | undefined): Promise<void> {
+  async decodeValues(message: (Values & { undoing?: Values }) | undefined): Promise<void> {
+    if (message?.undoing) await this.decodeValues(message.undoing);
     for (const field of valueFields) {
       if (!isEncoded(message?.[field])) continue;
       message[field] = await this.decode(message[field]);
@@ -109,10 +113,11 @@ export class Coder {
   }
 
   /** Encodes a request about an existing job, with the children that it adds. */
-  async encodeFor(jobId: string, request: Values & { jobs?: NewJob[] }, seed?: string): Promise<void> {
+  async encodeFor(job: string | JobName, request: Values & { jobs?: NewJob[] }, seed?: string): Promise<void> {
     if (!request.jobs?.length && !valueFields.some((field) => request[field])) return;
-    if (jobId === "") throw new TypeError("Pass the job's ID, because a codec needs the job's queue and tags.");
-    const owner = this.fetched.get(jobId) ?? this.fetchedEarlier.get(jobId) ?? (await this.readJob(jobId));
+    const name = typeof job === "string" ? { jobId: job } : job;
+    const { jobId = "" } = name;
+    const owner = this.fetched.get(jobId) ?? this.fetchedEarlier.get(jobId) ?? (await this.readJob(name));
     await this.encodeValues(request, owner, seed);
     // The server derives the stable key of a commit's child from its payload.
     if (request.jobs) await this.encodeJobs(request.jobs, owner.stableKey || jobId, owner);
@@ -122,7 +127,6 @@ export class Coder {
     if (this.fetched.size >= rememberedJobsMin) [this.fetchedEarlier, this.fetched] = [this.fetched, new Map()];
     this.fetched.set(job.jobId, { queue: job.queue, tagsJson: job.tagsJson, stableKey: job.stableKey });
     await this.decodeValues(job);
-    if (job.undoing) await this.decodeValues(job.undoing);
   }
 
   /** Runs a function for each item, several at once. */
@@ -134,6 +138,10 @@ export class Coder {
 
 /** Stands in where a client has no codec. It fails with a clear error for an encoded value. */
 export const withoutCodec = new Coder([], async () => ({ queue: "", tagsJson: "" }));
+
+/** Whether the same value may be encoded later, for example when a store is up again. */
+export const mayEncodeLater = ({ reason, cause }: CorvoError): boolean =>
+  reason === "CODEC_FAILED" && !(cause instanceof NoUsableKey);
 
 function failure(what: string, cause: unknown): CorvoError {
   const message = `${what}: ${cause instanceof Error ? cause.message : cause}`;

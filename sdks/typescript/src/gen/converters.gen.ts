@@ -837,6 +837,7 @@ export function decodeJobCounts(message: searchPb.CountJobsResponse): JobCounts 
     total: Number(message.total),
     counts: message.counts.map((item) => decodeJobCount(item)),
     atLeast: message.atLeast,
+    skippedEncoded: message.skippedEncoded,
   };
 }
 
@@ -852,6 +853,7 @@ export function decodeTextMatches(message: searchPb.SearchFulltextResponse): Tex
   return {
     results: message.results.map((item) => decodeTextMatch(item)),
     damagedJobIds: message.damagedJobIds.map((item) => item),
+    skippedEncoded: message.skippedEncoded,
   };
 }
 

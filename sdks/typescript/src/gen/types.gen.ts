@@ -1756,6 +1756,11 @@ export interface JobCounts {
    * be higher.
    */
   atLeast: boolean;
+  /**
+   * True if the filter or a field needs payloads, and the server cannot read some of them because they are
+   * encoded.
+   */
+  skippedEncoded: boolean;
 }
 
 /** The number of jobs that have one value of a field. */
@@ -1777,6 +1782,8 @@ export interface TextMatches {
    * are listed.
    */
   damagedJobIds: string[];
+  /** True if only the tags of some jobs were searched, because the server cannot read their encoded payloads. */
+  skippedEncoded: boolean;
 }
 
 /** A job that matches a full-text search. */

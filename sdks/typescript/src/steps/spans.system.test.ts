@@ -39,6 +39,7 @@ test("each step, wait and child has one span, in one trace, although the produce
 
   const spans = exporter.getFinishedSpans();
   expect(new Set(spans.map((span) => span.spanContext().traceId)).size).toBe(1);
+  expect(spans.filter(({ status }) => status.code === SpanStatusCode.ERROR && !status.message)).toEqual([]);
   const lines = spans.map(({ name, parentSpanContext, status, attributes }) => {
     const parent = spans.find((span) => span.spanContext().spanId === parentSpanContext?.spanId);
     const ending = status.code === SpanStatusCode.ERROR ? "error" : attributes["corvo.outcome"];

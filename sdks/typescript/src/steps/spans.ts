@@ -4,6 +4,7 @@ import { timestampDate } from "@bufbuild/protobuf/wkt";
 import { StepKind, type StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type EnqueueRequest, FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Context, Span, SpanOptions, Tracer } from "@opentelemetry/api";
+import { describe } from "../jobs/failure.js";
 import type { FetchedJob } from "../jobs/fetched-job.gen.js";
 import { Outcome } from "../jobs/outcome.js";
 import { type Api, tracedBy, traceparentOf } from "../jobs/trace.js";
@@ -87,7 +88,7 @@ export class Spans {
     } catch (thrown) {
       if (!(thrown instanceof Outcome) || thrown.ending.kind === "retry" || thrown.ending.kind === "discard") {
         span.recordException(thrown instanceof Error ? thrown : String(thrown));
-        span.setStatus({ code: api.SpanStatusCode.ERROR });
+        span.setStatus({ code: api.SpanStatusCode.ERROR, message: describe(thrown).error });
       }
       throw thrown;
     } finally {

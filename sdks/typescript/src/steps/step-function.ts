@@ -2,6 +2,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
+import { mayEncodeLater } from "../core/coder.js";
 import { CorvoError } from "../core/errors.js";
 import { scopes } from "../core/job-scope.js";
 import { jsonText } from "../core/json.js";
@@ -137,7 +138,7 @@ export class StepFunction {
       return ending;
     } catch (thrown) {
       // The codec is retried until the job is taken away, which is no mistake of the handler.
-      if (thrown instanceof CorvoError && thrown.reason === "CODEC_FAILED") return { error: thrown.message };
+      if (thrown instanceof CorvoError && mayEncodeLater(thrown)) return { error: thrown.message };
       const message = `The function of step "${this.start.name}" has run, but its result cannot be stored. ${describe(thrown).error}`;
       return new Mistake("INVALID_STEP", message);
     }

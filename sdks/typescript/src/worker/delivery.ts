@@ -2,7 +2,7 @@
 
 import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { CommitOptions, Committed } from "../client/commit.js";
-import type { Coder } from "../core/coder.js";
+import { type Coder, mayEncodeLater } from "../core/coder.js";
 import { CorvoError, isLeaseLost } from "../core/errors.js";
 import { currentStep } from "../core/job-scope.js";
 import { decodeUndoing } from "../gen/converters.gen.js";
@@ -94,7 +94,7 @@ export class Delivery implements Holder, StepHost {
     if (!coder) return;
     await this.backend.retry(
       () => coder.encodeValues(values, this.job),
-      () => !this.lostBy && !this.isWithdrawn,
+      (error) => mayEncodeLater(error) && !this.lostBy && !this.isWithdrawn,
     );
   }
 

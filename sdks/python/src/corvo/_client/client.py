@@ -15,7 +15,7 @@ from .._core.payload import ENCODED_MARK
 from .._gen.types_gen import JobInfo
 from .._jobs.job import JobDefinition
 from .._jobs.job_options_gen import EnqueueOptions
-from .._transport.coding import Coding
+from .._transport.coding import Coding, open_codings
 from .._transport.connection import Connection
 from .._transport.servers import Servers, Tls, addresses
 from .._transport.wire import Awaiting, Blocking
@@ -52,6 +52,8 @@ class Client(WorkCalls, JobCalls, StepCalls):
         """Closes the connections. Running and later calls raise `CorvoError` with the reason `CANCELLED`."""
         if self._connection.servers:
             self._connection.servers.close()
+        if self._connection.coding:
+            open_codings.discard(self._connection.coding)
         self._job_waiters.close()
 
     @cached_property
@@ -167,6 +169,9 @@ class Client(WorkCalls, JobCalls, StepCalls):
 
 
 def _require_plain_result(job: JobInfo) -> None:
+    if "result" in job.hidden_fields:
+        message = f"job {job.id} has completed, but you need the permission data:read for its result"
+        raise error_of(message, reason="FORBIDDEN", code="permission_denied")
     if job.result_json.startswith(ENCODED_MARK):
         message = f"the result of job {job.id} is encoded; pass its codec to connect()"
         raise error_of(message, reason="CODEC_FAILED", code="failed_precondition")

@@ -11,6 +11,7 @@ import importlib
 import inspect
 import os
 import re
+from annotationlib import Format
 from collections.abc import Awaitable, Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar, copy_context
@@ -24,6 +25,10 @@ _KEY_ID_BYTES_MAX = 255
 
 _calling_loop: ContextVar[asyncio.AbstractEventLoop | None] = ContextVar("corvo_calling_loop", default=None)
 """The event loop for which a codec runs in a thread."""
+
+
+class NoUsableKeyError(ValueError):
+    """A value's key is missing or invalid. Unlike a failure of a store or a vault, this does not pass with time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,15 +117,18 @@ def encryption(
     def find(name: str) -> bytes:
         found = resolved(key(name)) if callable(key) else key.get(name)
         if found is None:
-            raise LookupError(f'there is no key "{name}"')
+            raise NoUsableKeyError(f'there is no key "{name}"')
         if not isinstance(found, bytes) or len(found) != _KEY_BYTES:
-            raise ValueError(f'the key "{name}" must be {_KEY_BYTES} bytes')
+            raise NoUsableKeyError(f'the key "{name}" must be {_KEY_BYTES} bytes')
         return found
 
     def encode(text: str, context: CodecContext) -> Encoded:
-        name = key_id(context) if callable(key_id) else key_id
+        try:
+            name = key_id(context) if callable(key_id) else key_id
+        except Exception as error:
+            raise NoUsableKeyError(f"key_id has raised {error!r}") from error
         if not isinstance(name, str) or not 0 < len(name.encode()) <= _KEY_ID_BYTES_MAX:
-            raise ValueError(f"invalid key ID {name!r}: key_id must return 1 to {_KEY_ID_BYTES_MAX} bytes of text")
+            raise NoUsableKeyError(f"invalid key ID {name!r}: use 1 to {_KEY_ID_BYTES_MAX} bytes of text")
         secret, plain = find(name), text.encode()
         iv = _derived_iv(secret, context.seed, plain) if context.seed else os.urandom(_IV_BYTES)
         return Encoded(base64.b64encode(iv + aes_gcm(secret).encrypt(iv, plain, None)).decode(), name)
@@ -145,7 +153,7 @@ def _derived_iv(key: bytes, seed: str, plain: bytes) -> bytes:
 
 def offload(
     *,
-    put: Callable[[str, bytes, CodecContext], object],
+    put: Callable[[str, bytes], object] | Callable[[str, bytes, CodecContext], object],
     get: Callable[[str], bytes | Awaitable[bytes]],
     above_bytes: int = 128 * 1024,
 ) -> Codec:
@@ -153,11 +161,19 @@ def offload(
 
     Args:
         put: Stores an object. Its name is the SHA-256 hash of the bytes in hexadecimal, so a repeated call is harmless.
+            It gets the `CodecContext` too if it needs a third argument.
         get: Returns the bytes of an object. Like `put`, it may be `async`.
         above_bytes: Only values of more than this many bytes go to the store.
     """
     if above_bytes < 0:
         raise ValueError(f"above_bytes must be 0 or more, not {above_bytes}")
+
+    store: Callable[..., object] = put
+    try:
+        inspect.signature(put, annotation_format=Format.FORWARDREF).bind("name", b"")
+        takes_context = False
+    except TypeError, ValueError:
+        takes_context = True
 
     def encode(text: str, context: CodecContext) -> Encoded | None:
         content = text.encode()
@@ -165,7 +181,7 @@ def offload(
             return None
         name = hashlib.sha256(content).hexdigest()
         try:
-            resolved(put(name, content, context))
+            resolved(store(name, content, context) if takes_context else store(name, content))
         except Exception as error:
             raise OSError(f"the store could not write the object {name}: {error}") from error
         return Encoded(name)

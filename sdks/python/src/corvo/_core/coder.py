@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from corvo.v1.step_pb2 import StepRecord, StepStart
 from corvo.v1.worker_pb2 import EnqueueRequest
 
-from .codecs import Codec, CodecContext, Encoded, resolved
+from .codecs import Codec, CodecContext, Encoded, NoUsableKeyError, resolved
 from .errors import CorvoError, error_of
 from .payload import ENCODED_MARK
 
@@ -26,6 +26,11 @@ class Owner(NamedTuple):
 def has_values(message: Any) -> bool:
     """Whether a message has a payload, a checkpoint, a result or a signal."""
     return any(getattr(message, field, "") for field in _VALUE_FIELDS)
+
+
+def may_encode_later(error: CorvoError) -> bool:
+    """Whether the same value may be encoded later, for example when a store is up again."""
+    return not isinstance(error.__cause__, NoUsableKeyError)
 
 
 class Coder:

@@ -2544,11 +2544,14 @@ class JobCounts:
             come first.
         at_least: True if the server stopped counting early or could not read a damaged payload, so that the
             real counts may be higher.
+        skipped_encoded: True if the filter or a field needs payloads, and the server cannot read some of
+            them because they are encoded.
     """
 
     total: int
     counts: list[JobCount]
     at_least: bool
+    skipped_encoded: bool
 
 
 def decode_job_counts(message: search_pb2.CountJobsResponse) -> JobCounts:
@@ -2556,6 +2559,7 @@ def decode_job_counts(message: search_pb2.CountJobsResponse) -> JobCounts:
         total=message.total,
         counts=[decode_job_count(item) for item in message.counts],
         at_least=message.at_least,
+        skipped_encoded=message.skipped_encoded,
     )
 
 
@@ -2590,16 +2594,20 @@ class TextMatches:
         results: The matching jobs, newest first.
         damaged_job_ids: The jobs that were left out although they may match, because their payloads are
             damaged on disk. At most 100 are listed.
+        skipped_encoded: True if only the tags of some jobs were searched, because the server cannot read
+            their encoded payloads.
     """
 
     results: list[TextMatch]
     damaged_job_ids: list[str]
+    skipped_encoded: bool
 
 
 def decode_text_matches(message: search_pb2.SearchFulltextResponse) -> TextMatches:
     return TextMatches(
         results=[decode_text_match(item) for item in message.results],
         damaged_job_ids=[item for item in message.damaged_job_ids],
+        skipped_encoded=message.skipped_encoded,
     )
 
 

@@ -4,13 +4,14 @@ import logging
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any
+from weakref import WeakSet
 
 from google.protobuf.message import Message
 
 from corvo.v1 import batch_pb2, job_pb2, schedule_pb2, step_pb2, worker_pb2 as pb
 
 from .._core.codecs import in_thread
-from .._core.coder import Coder, Owner, has_values
+from .._core.coder import Coder, Owner, has_values, may_encode_later
 from .._core.errors import CorvoError
 from .wire import Awaiting, Wire
 
@@ -21,6 +22,9 @@ _REMEMBERED_JOBS_MIN = 10_000
 type Send = Callable[[Message, type[Any]], Awaitable[Any]]
 """Makes a call without a codec."""
 
+open_codings: WeakSet[Coding] = WeakSet()
+"""Those of the clients that have not been closed. While there is one, an outbox must be told how to store its jobs."""
+
 
 class Coding:
     """A client's codecs, and what they need to know about the jobs that it has fetched."""
@@ -29,6 +33,7 @@ class Coding:
         self.coder = coder
         self._fetched: dict[str, Owner] = {}
         self._fetched_earlier: dict[str, Owner] = {}
+        open_codings.add(self)
 
     async def run[Result](self, wire: Wire, work: Callable[..., Result], *arguments: Any) -> Result:
         """Calls a method of the coder without blocking an event loop."""
@@ -45,8 +50,6 @@ class Coding:
         await self.run(wire, self.coder.decode_values, [job])
 
     async def _owner(self, send: Send, job_id: str) -> Owner:
-        if not job_id:
-            raise ValueError("job_id is required with a codec, which needs the job's queue and tags")
         if owner := self._fetched.get(job_id) or self._fetched_earlier.get(job_id):
             return owner
         job = (await send(job_pb2.GetJobRequest(job_id=job_id), job_pb2.GetJobResponse)).job
@@ -77,6 +80,10 @@ class Coding:
                 await run(coder.encode_values, request, owner, seed)
                 # The server derives the stable key of a commit's child from its payload.
                 await run(coder.encode_jobs, request.jobs, owner.stable_key, owner)
+            case job_pb2.ChangeJobRequest(job_id="") if request.payload_json:
+                key = {name: getattr(request, name) for name in ("idempotency_key", "queue", "unique_key")}
+                job = (await send(job_pb2.FindJobRequest(**key), job_pb2.FindJobResponse)).job
+                await run(coder.encode_values, request, Owner(job.queue, job.tags_json), seed)
             case _ if has_values(request):
                 await run(coder.encode_values, request, await self._owner(send, request.job_id), seed)
 
@@ -87,7 +94,7 @@ class Coding:
         await self.encode(wire, send, request)
         answer = await send(request, response)
         match answer:
-            case job_pb2.GetJobResponse():
+            case job_pb2.GetJobResponse() | job_pb2.FindJobResponse():
                 await self.run(wire, self.coder.decode_values, [answer.job])
             case job_pb2.BulkGetJobsResponse():
                 await self.run(wire, self.coder.decode_values, answer.jobs)
@@ -109,8 +116,10 @@ class Coding:
             for finish in update.finish:
                 self.coder.encode_values(finish, owner)
         except CorvoError as error:  # Another attempt would repeat the function's work.
-            log.warning("The result of a step of job %s will be encoded again: %s", update.job_id, error)
             update.CopyFrom(step_pb2.StepUpdate(job_id=update.job_id, fence=update.fence, cursor=update.cursor))
+            if not may_encode_later(error):
+                return _rejection(error, step_pb2.STEP_ACTION_PARK)
+            log.warning("The result of a step of job %s will be encoded again: %s", update.job_id, error)
             return _rejection(error, step_pb2.STEP_ACTION_RESEND)
         try:
             for start in update.start:

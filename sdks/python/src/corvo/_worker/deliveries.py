@@ -17,6 +17,7 @@ from corvo.v1 import worker_pb2 as pb
 from .._client.client import Client
 from .._client.work_calls import Heartbeat
 from .._core.calls import fill
+from .._core.coder import may_encode_later
 from .._core.errors import CorvoError
 from .._core.threads import Threads, keep, post, run, until
 from .._jobs.flow import encode_reports
@@ -421,10 +422,11 @@ class Deliveries:
                 await self._connection.encode(item)
                 break
             except CorvoError as error:
-                wait = self._connection.backoff.wait(failures)
-                self._options.tell(WorkerEvent("connection_lost", error=error, retry_in=wait, detail="codec"))
-                await asyncio.sleep(wait)
-                if await self._is_taken_away(delivery.job):
+                if may_encode_later(error):
+                    wait = self._connection.backoff.wait(failures)
+                    self._options.tell(WorkerEvent("connection_lost", error=error, retry_in=wait, detail="codec"))
+                    await asyncio.sleep(wait)
+                if not may_encode_later(error) or await self._is_taken_away(delivery.job):
                     await self._tell(delivery, Failed(error))
                     return
         self._send_ack(delivery, item)
