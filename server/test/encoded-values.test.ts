@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { runCli, shellWords } from "../../packages/cli/test/support/run-cli.js";
 import { connect, encryption, outbox, Worker } from "../../sdks/typescript/src/index.js";
-import { serveInRealTime, type TestServer } from "./harness.js";
+import { serve, serveInRealTime, type TestServer } from "./harness.js";
 
 const key = Buffer.alloc(32, 1);
 const codec = encryption({ keyId: "acme-1", key: () => key });
@@ -16,7 +16,7 @@ beforeAll(async () => {
   server = await serveInRealTime();
 });
 
-const corvo = (line: string) => runCli(shellWords(line), { env: { CORVO_SERVER: server.url } });
+const corvo = (line: string, files = {}) => runCli(shellWords(line), { env: { CORVO_SERVER: server.url }, files });
 
 function connected(options: Parameters<typeof connect>[0] = { codec }) {
   const client = connect({ url: server.url, ...options });
@@ -61,6 +61,7 @@ it("has an envelope under its own name in REST, in exports and in the outbox's r
   const client = connected();
   const row = await outbox.encodedBy(client).row("exported", { to: "ada" }, { checkpoint: 7 });
   expect(row.job).not.toContain('"ada"');
+  expect(() => outbox.row("exported", { to: "ada" })).toThrow("encodedBy");
   const id = (await server.rest.post("enqueue", row.job)).json.job_id;
   const shown = await server.rest.job(id);
   expect(shown).toMatchObject({ encoded_payload: { codecs: envelope.codecs }, encoded_checkpoint: {} });
@@ -94,6 +95,35 @@ it("says that a search cannot see encoded payloads, and still finds their tags",
   expect(found.json).toMatchObject({ jobs: [], skipped_encoded: true });
   expect((await corvo("search --queue searched --payload-contains acme")).err).toContain("encoded payloads");
   expect((await corvo("bulk cancel --queue searched --payload-contains acme --yes")).err).toContain("encoded");
-  expect((await server.rest.get("search/fulltext?q=zebra")).json.results).toMatchObject([{ id }]);
+  expect((await server.rest.get("search/fulltext?q=zebra")).json).toMatchObject({
+    results: [{ id }],
+    skipped_encoded: true,
+  });
+  const counted = (by: string) => server.rest.post("jobs/count", { filter: { queue: "searched" }, by: [by] });
+  expect((await counted("payload.id")).json).toMatchObject({ total: 1, skipped_encoded: true });
+  expect((await counted("tags.customer")).json).not.toHaveProperty("skipped_encoded");
   expect((await corvo(`inspect ${id}`)).err).toContain('the payload is encrypted with key "acme-1"');
+});
+
+it("gives a job to a waiting worker with a codec at once, although one without a codec has waited longer", async () => {
+  const still = await serve();
+  const fetch = (worker: object) => still.rest.post("fetch", { queues: ["mixed"], ...worker });
+  const withoutCodec = fetch({ worker_id: "old" });
+  await still.whenFetchesWait(1);
+  const withCodec = fetch({ worker_id: "new", can_decode: true });
+  await still.whenFetchesWait(2);
+  const id = await still.rest.add("mixed", { encoded_payload: envelope });
+  expect((await withCodec).json.job_id).toBe(id);
+  await still.timeOut(withoutCodec, 30_000);
+});
+
+it("corvo run says that it cannot read an offloaded value", async () => {
+  const files = { "keys/acme-1": key.toString("hex") };
+  const offloaded = { codecs: [{ name: "offload" }], data: "0".repeat(64) };
+  const id = await server.rest.add("offloaded", { encoded_payload: offloaded, max_attempts: 1 });
+  const { out } = await corvo(
+    `run -q offloaded --limit 1 --encryption-keys keys --encryption-key-id acme-1 -- true`,
+    files,
+  );
+  expect(out).toMatch(new RegExp(`dead +${id} .*corvo run cannot read your store`));
 });

@@ -14,8 +14,15 @@ export interface KeyPlan {
 
 const tagPlaceholder = /\{([^{}]+)\}/g;
 
+const withoutStore: Codec = {
+  name: "offload",
+  encode: () => undefined,
+  decode: () =>
+    Promise.reject(new Error("corvo run cannot read your store. Run this queue's jobs with an SDK's worker.")),
+};
+
 /** Checks the key now if all jobs use the same one. Files are read for each value, so keys can change without a restart. */
-export async function codecOf(io: Io, { folder, keyId }: KeyPlan): Promise<Codec> {
+export async function codecOf(io: Io, { folder, keyId }: KeyPlan): Promise<Codec[]> {
   async function key(id: string): Promise<Uint8Array | undefined> {
     // Whoever can enqueue a job chooses this ID, so it must not lead out of the folder.
     const path = join(folder, id);
@@ -27,7 +34,7 @@ export async function codecOf(io: Io, { folder, keyId }: KeyPlan): Promise<Codec
   }
   if (!keyId.includes("{") && (await key(keyId)) === undefined)
     throw usageFailure(`${folder} has no key "${keyId}"`, `openssl rand -hex 32 > ${join(folder, keyId)}`);
-  return encryption({
+  const encrypting = encryption({
     key,
     keyId: ({ tags }) =>
       keyId.replace(tagPlaceholder, (_, name: string) => {
@@ -35,4 +42,5 @@ export async function codecOf(io: Io, { folder, keyId }: KeyPlan): Promise<Codec
         return String(tags[name]);
       }),
   });
+  return [encrypting, withoutStore];
 }

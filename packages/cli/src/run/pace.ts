@@ -1,16 +1,18 @@
 // Decides how many jobs `corvo run` may hold. It never takes more than `--limit` allows. While jobs cannot be started,
 // it tries one at a time, with a growing pause, and the first job that starts ends that state.
 
-import { type JobContext, outcome, type Worker } from "@corvo/sdk";
+import { outcome, type Worker } from "@corvo/sdk";
 import type { Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 
 const pauseMs = { first: 250, longest: 5_000 };
 
+type Job = { readonly id: string };
+
 export class Pace {
   /** The error that has stopped the worker. */
   failure: Failure | undefined;
-  private readonly jobs = new Set<JobContext>();
+  private readonly jobs = new Set<Job>();
   /** The number of pauses since a job last started. */
   private pauses = 0;
   private pause: NodeJS.Timeout | undefined;
@@ -28,7 +30,7 @@ export class Pace {
     return this.jobs.size;
   }
 
-  started(job: JobContext): void {
+  started(job: Job): void {
     this.jobs.add(job);
     clearTimeout(this.pause);
     this.pause = undefined;
@@ -55,7 +57,7 @@ export class Pace {
     return outcome.snooze({ delayMs: 0, reason: failure.message });
   }
 
-  ended(job: JobContext): void {
+  ended(job: Job): void {
     if (this.jobs.delete(job) && --this.remaining === 0) void this.worker.stop();
     this.apply();
   }

@@ -43,6 +43,17 @@ export async function work(session: Session, plan: RunPlan, handler: JobHandler)
   const codec = plan.keys && (await codecOf(session.io, plan.keys));
   const client = connect({ ...(await session.client.connectOptions()), codec });
   try {
+    const decoded = new WeakSet<FetchedJob>();
+    const onEvent = (event: WorkerEvent): void => {
+      if (event.type === "started") decoded.add(event.job);
+      // A job that cannot be decoded fails without starting, but it has its line and counts towards the limit.
+      if (event.type === "failed" && !decoded.has(event.job)) {
+        log.print({ type: "started", job: event.job });
+        pace.started(event.job);
+        pace.ended(event.job);
+      }
+      log.print(event);
+    };
     const worker = new Worker(client, {
       concurrency: plan.concurrency,
       leaseSeconds: plan.leaseSeconds,
@@ -53,7 +64,7 @@ export async function work(session: Session, plan: RunPlan, handler: JobHandler)
       prefetch: 0,
       heartbeatThread: false,
       shutdownSignals: false,
-      onEvent: (event) => log.print(event),
+      onEvent,
       ...handler.options,
     });
     const pace = new Pace(session, worker, plan.limit);
