@@ -15,7 +15,12 @@ it("someone on call finds and retries a failed job, and is told that its data is
   const { page } = await open(`${server.url}/ui/jobs`);
   await page.getByLabel("API key or admin password").fill(api_key);
   await page.keyboard.press("Enter");
-  await page.getByRole("row").filter({ hasText: "The scanner has timed out" }).getByRole("link").first().click();
+  const row = page.getByRole("row").filter({ hasText: "The scanner has timed out" });
+  await row.getByRole("checkbox").check();
+  await page.getByRole("button", { name: "Actions for the selected jobs" }).click();
+  expect(await page.getByRole("menuitem", { name: "Move" }).textContent()).toContain("data:read");
+  await page.keyboard.press("Escape");
+  await row.getByRole("link").first().click();
 
   await page.getByText("Hidden. You lack the permission data:read.", { exact: true }).waitFor();
   await page.getByText("Last reported progress (hidden)").waitFor();

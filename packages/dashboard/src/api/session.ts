@@ -51,6 +51,11 @@ export class Session {
     return namespace === "" && !this.who.serverAdmin ? serverAdmin : undefined;
   }
 
+  /** Moving jobs lets other workers read them. Returns the permission for that if the user lacks it. */
+  lacksForBulk(action: string): string | undefined {
+    return action === "move" && !this.readsData ? "data:read" : undefined;
+  }
+
   /** The permission that a method needs, like `queues:pause`. */
   needs(method: DescMethod): string {
     return this.methods.get(`/${method.parent.typeName}/${method.name}`)?.permission ?? method.name;

@@ -3,12 +3,14 @@ import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { type ErrorGroup, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { useState } from "react";
 import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
 import { corvo } from "../../api/shell.js";
 import { useAct } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
 import type { IconName } from "../../components/icon.js";
 import { Menu, type MenuItem } from "../../components/menu.js";
 import { Failed } from "../../components/panel-state.js";
+import { hiddenNote } from "../../words/hidden.js";
 import { count } from "../../words/numbers.js";
 import { failedText } from "../../words/workflows.js";
 import { actionText, type BulkAction } from "../bulk/actions.js";
@@ -23,6 +25,7 @@ export function NextSteps({ group }: { group: ErrorGroup }) {
   const { jobs, error } = useFailedJobs(group);
   const canResolve = jobs?.retryable === 0n && group.state !== "resolved";
   const noneDead = jobs?.dead === 0n ? "There are no dead jobs with this error" : undefined;
+  const cannotMove = useSession().lacksForBulk("move") && hiddenNote;
   const query = `error_group:${group.id} state:${action === "retry" ? "dead,parked" : "dead"}`;
   return (
     <>
@@ -40,7 +43,7 @@ export function NextSteps({ group }: { group: ErrorGroup }) {
             {retryText(jobs)}
           </ActionButton>
         )}
-        <ActionButton method={bulk} blocked={noneDead} onClick={() => setAction("move")}>
+        <ActionButton method={bulk} blocked={cannotMove ?? noneDead} onClick={() => setAction("move")}>
           Move
         </ActionButton>
         <ActionButton method={bulk} blocked={noneDead} onClick={() => setAction("delete")}>

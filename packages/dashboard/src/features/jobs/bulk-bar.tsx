@@ -1,5 +1,6 @@
 // The bar with the actions for the selected jobs.
 import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { useSession } from "../../api/session.js";
 import { ActionButton, Button } from "../../components/button.js";
 import { Menu } from "../../components/menu.js";
 import { exact } from "../../words/numbers.js";
@@ -20,6 +21,7 @@ export interface BulkBarProps {
 
 /** Offers the actions for the selected jobs. */
 export function BulkBar({ selected, areHeld, onAct, onAll, onClear }: BulkBarProps) {
+  const session = useSession();
   const button = (action: BulkAction) => (
     <ActionButton
       key={action}
@@ -55,6 +57,7 @@ export function BulkBar({ selected, areHeld, onAct, onAll, onClear }: BulkBarPro
           label: actionWords[action].verb,
           icon: actionWords[action].icon,
           method: bulk,
+          needs: session.lacksForBulk(action),
           act: () => onAct(action),
         }))}
       />

@@ -3,6 +3,7 @@ import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { QueueService, type WaitingStep, WaitKind } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { useState } from "react";
 import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
 import { corvo, flag } from "../../api/shell.js";
 import { Button } from "../../components/button.js";
 import { Amount, StateMark } from "../../components/data.js";
@@ -46,6 +47,7 @@ function queryOf({ queue, step, waitingFor }: WaitingStep): string {
 }
 
 export default function WorkflowsPage() {
+  const session = useSession();
   const [queue, setQueue] = useQueryParameter("queue");
   const [limit, setLimit] = useState(stepsShown);
   const found = useLive(listWaitingSteps, { queue, limit });
@@ -72,6 +74,7 @@ export default function WorkflowsPage() {
             label: `${actionWords[action].verb} jobs`,
             icon: actionWords[action].icon,
             method: BulkService.method.bulk,
+            needs: session.lacksForBulk(action),
             act: () => setPlan({ action, query: `${queryOf(row)}${action === "retry" ? " state:waiting" : ""}` }),
           }))}
         />
