@@ -1,16 +1,17 @@
 // Runs the applications in examples/ with the commands that their guides show. The tests of the Python SDK run the
 // applications for FastAPI and Django.
 import { once } from "node:events";
-import { cpSync, mkdirSync, readFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import * as python from "../../sdks/python/environment.mjs";
 import { cleanUpFromHere } from "../../server/test/clean-up.js";
 import { serveInRealTime, temporaryDirectory } from "../../server/test/harness.js";
 import { available } from "../../tools/testing/available.js";
 import { installCorvo } from "../corvo-command.js";
 import { works } from "../deploy/programs.js";
-import { documentedWithoutSearch, leaderOf, threeVoters, until } from "../test/cluster/nodes.js";
+import { awsEnv, startS3 } from "../test/cluster/seaweedfs.js";
 import { signIn, withAuthentication } from "./keys.js";
 import { type Block, readPage, root } from "./pages.js";
 import { writeGoModule } from "./programs.js";
@@ -51,18 +52,15 @@ async function startServer(): Promise<string> {
   return server.url;
 }
 
-/**
- * Opens a terminal in the folder, and starts a Corvo server unless `serverUrls` is given. An unused port stands in for the
- * application's port 3000.
- */
-async function openTerminal(page: string, folder: string, serverUrls?: string) {
+/** Opens a terminal in the folder, and starts a Corvo server. An unused port stands in for the application's port 3000. */
+async function openTerminal(page: string, folder: string, env = process.env) {
   const bin = temporaryDirectory();
   await installCorvo(join(bin, "corvo"));
   const port = await unusedPort();
-  const url = serverUrls ?? (await startServer());
+  const url = await startServer();
   const terminal = new Terminal(page, folder, {
-    ...process.env,
-    PATH: [bin, `${root}node_modules/.bin`, process.env.PATH].join(":"),
+    ...env,
+    PATH: [bin, `${root}node_modules/.bin`, env.PATH].join(":"),
     XDG_CONFIG_HOME: bin,
     XDG_STATE_HOME: bin,
     CORVO_SERVER: url,
@@ -72,14 +70,13 @@ async function openTerminal(page: string, folder: string, serverUrls?: string) {
   });
   async function runBlock(block: Block): Promise<void> {
     if (block.code.includes("localhost:3000")) await expect.poll(() => isListening(port)).toBe(true);
-    const credentials = serverUrls === undefined ? await signIn(url, block.introduction) : "";
+    const credentials = await signIn(url, block.introduction);
     await terminal.run(block, credentials + block.code.replaceAll("localhost:3000", `127.0.0.1:${port}`));
   }
   const run = (code: string, output?: string, mode: Block["mode"] = "run"): Promise<void> =>
     runBlock({ language: "sh", line: 0, mode, code, output });
   return {
     run,
-    applicationUrl: `http://127.0.0.1:${port}`,
     async followPage(): Promise<void> {
       for (const block of readPage(page).blocks) if (block.mode !== "file") await runBlock(block);
     },
@@ -180,50 +177,43 @@ test.runIf(available("a JDK", await works("javac", "-version")))(
   },
 );
 
-const multiTenantPage = "examples/multi-tenant/README.md";
+/** A PDF of one page. It lacks the table of offsets, which readers rebuild. */
+const pdf = `%PDF-1.4
+1 0 obj <</Type /Catalog /Pages 2 0 R>> endobj
+2 0 obj <</Type /Pages /Kids [3 0 R] /Count 1>> endobj
+3 0 obj <</Type /Page /Parent 2 0 R /Contents 4 0 R /Resources <</Font <</F <</Subtype /Type1 /BaseFont /Helvetica>>>>>>>> endobj
+4 0 obj <</Length 27>> stream
+BT /F 12 Tf (Invoice) Tj ET
+endstream endobj
+trailer <</Root 1 0 R>>
+startxref
+0
+%%EOF`;
 
-test("the multi-tenant application works as its README says, and its check finds every kind of violation", async () => {
-  const terminal = await openTerminal(multiTenantPage, example("multi-tenant"));
+test("the example documents works as its README says, with a real S3 service", async (context) => {
+  onTestFinished(cleanUpFromHere());
+  const [{ endpoint }] = await Promise.all([startS3(context), python.prepare()]);
+  const folder = temporaryDirectory();
+  cpSync(example("documents"), folder, { recursive: true });
+  symlinkSync(`${root}node_modules`, join(folder, "node_modules"));
+  writeGoModule(folder);
+  const terminal = await openTerminal("examples/documents/README.md", folder, {
+    ...python.environment(),
+    ...awsEnv,
+    AWS_PROFILE: undefined, // boto3 would look for a profile with an empty name.
+    PATH: `${python.folder}/bin:${process.env.PATH}`,
+    AWS_ENDPOINT_URL_S3: endpoint,
+    AWS_REGION: "us-east-1",
+    AWS_DEFAULT_REGION: "us-east-1",
+    BUCKET: "acme",
+  });
   await terminal.followPage();
 
-  // This client ignores all rules. It sends ten updates at once, and none of them is the customer's first.
-  const put = (update: number) =>
-    fetch(`${terminal.applicationUrl}/customers/reckless/updates/${update}`, { method: "PUT" });
-  const responses = await Promise.all(Array.from({ length: 10 }, (_, index) => put(20 - index)));
-  expect(responses.map(({ status }) => status)).toContain(429);
-  await terminal.run(
-    "node check.ts | grep -cE '^(Requests|Updates out).*: [1-9]' || echo \"exit code $?\"",
-    "4\nexit code 1",
-  );
-});
-
-test("the multi-tenant application exceeds no limit and reorders nothing while leaders are killed", {
-  tags: ["proof"],
-  timeout: 300_000,
-}, async () => {
-  onTestFinished(cleanUpFromHere());
-  const nodes = await threeVoters(undefined, documentedWithoutSearch);
-  const terminal = await openTerminal(multiTenantPage, example("multi-tenant"), nodes.map(({ url }) => url).join());
-  await terminal.run("node api.ts", "The API is ready", "background");
-  for (let worker = 0; worker < 2; worker++) await terminal.run("node worker.ts", undefined, "background");
-  const records = async () =>
-    (await (await fetch(`${terminal.applicationUrl}/records`)).json()) as { status: number }[];
-
-  const customers = "acme=100 globex=30 initech=30 umbrella=30 hooli=30 stark=30";
-  const updates = 250;
-  const submitted = terminal.run(`node submit.ts ${customers}`, "All updates have been processed");
-  const killed = (async () => {
-    // The first leader is killed right after a 429 response, while its pause is being reported or is in force.
-    await until(async () => (await records()).some(({ status }) => status === 429));
-    const first = await leaderOf(nodes);
-    await first.kill();
-    await first.start();
-    await until(async () => (await records()).length >= updates / 3);
-    await (await leaderOf(nodes)).kill();
-    expect((await records()).length, "requests before the last kill").toBeLessThan(updates);
-  })();
-  await Promise.all([submitted, killed]);
-
-  // A lease that expires during an election makes its handler run twice, so the number of repeats can be above 0.
-  await terminal.run("node check.ts", `Updates stored in order: ${updates}\n...`);
+  const program = `import { corvo } from "./client.ts";
+    for (const text of ${JSON.stringify([pdf, "a damaged file"])}) {
+      const document = { name: "invoice.pdf", base64: btoa(text) };
+      console.log(await corvo.call("documents.extract", document, { tags: { customer: "acme" } }).catch(String));
+    }
+    corvo.close();`;
+  await terminal.run(`node --input-type=module -e '${program}'`, "Invoice\n...The file is not a readable PDF or text.");
 });

@@ -21,6 +21,7 @@ const environment = (): NodeJS.ProcessEnv => ({
 /** What some modules need in order to compile. */
 const moduleEnvironments: Record<string, NodeJS.ProcessEnv> = {
   "packages/raft/core": { GOOS: "wasip1", GOARCH: "wasm" },
+  "examples/documents": { GOWORK: join(import.meta.dirname, "examples.work") },
   "examples/go-net-http": { GOWORK: join(import.meta.dirname, "examples.work") },
 };
 
