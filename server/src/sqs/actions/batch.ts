@@ -1,8 +1,8 @@
 // Runs an action for one message, or for a batch of up to 10. Either is one command in the log.
 
 import type { Call } from "@corvo/transport";
+import { SqsError } from "@corvo/transport";
 import type { Action, SqsCall } from "../call.js";
-import { SqsError } from "../errors.js";
 import { type Input, invalidParameter, isObject } from "./input.js";
 import { queueOfUrl, type SqsQueue } from "./queue.js";
 

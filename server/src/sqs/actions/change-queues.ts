@@ -10,10 +10,9 @@ import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { quoted, Verb } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { type Call, RpcError, SqsError } from "@corvo/transport";
 import { checkAccessUnchanged, submit } from "../../rpc/changes.js";
 import type { SqsCall } from "../call.js";
-import { SqsError } from "../errors.js";
 import { invalidParameter, requiredText, textList, textMap } from "./input.js";
 import {
   findQueue,

@@ -1,7 +1,7 @@
 // Lists the actions of the Amazon SQS API.
 
+import { SqsError } from "@corvo/transport";
 import type { Action } from "../call.js";
-import { SqsError } from "../errors.js";
 import { forBatch, forOneMessage } from "./batch.js";
 import { createQueue, deleteQueue, purgeQueue, setQueueAttributes, tagQueue, untagQueue } from "./change-queues.js";
 import {

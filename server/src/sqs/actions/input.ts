@@ -1,6 +1,6 @@
 // Reads the parameters of a request, and rejects those of a wrong type. In AWS's JSON, `null` means that one is absent.
 
-import { SqsError } from "../errors.js";
+import { SqsError } from "@corvo/transport";
 
 /** Each attribute of each message is compared with a list of names, so such a list must be short. */
 const namesMax = 1000;

@@ -2,7 +2,7 @@
 
 import { hash } from "node:crypto";
 import { parseJobId, quoted } from "@corvo/protocol";
-import { SqsError } from "../errors.js";
+import { SqsError } from "@corvo/transport";
 import { type Input, invalidParameter, isObject, mapEntries, optionalText } from "./input.js";
 
 const attributesMax = 10;

@@ -1,7 +1,7 @@
 // The attributes that a queue can have, with their defaults and their valid values.
 
 import { quoted } from "@corvo/protocol";
-import { SqsError } from "../errors.js";
+import { SqsError } from "@corvo/transport";
 import { type Input, isObject, textMap } from "./input.js";
 import { isFifo, type QueueSettings } from "./queue.js";
 

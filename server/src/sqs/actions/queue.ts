@@ -3,12 +3,11 @@
 
 import type { SqsQueueRecord } from "@corvo/engine";
 import { quoted } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { type Call, RpcError, SqsError } from "@corvo/transport";
 import { fullName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import { readsOf } from "../../rpc/context.js";
 import type { SqsCall } from "../call.js";
-import { SqsError } from "../errors.js";
 import { requiredText } from "./input.js";
 
 /** Corvo has no AWS accounts, but clients expect one in URLs and ARNs. */

@@ -7,10 +7,10 @@ import { encodeSqsReceiptsCommand, type SqsReceiptInit } from "@corvo/gen/corvo/
 import { SqsReceiptsResultSchema } from "@corvo/gen/corvo/internal/v1/sqs_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, quoted, Verb } from "@corvo/protocol";
+import { SqsError } from "@corvo/transport";
 import { submitChecked } from "../../rpc/changes.js";
 import { toCommand } from "../../rpc/commands.js";
 import { toRpcError } from "../../util/messages.js";
-import { SqsError } from "../errors.js";
 import type { MessageAction } from "./batch.js";
 import { type Input, missingParameter, optionalInteger, requiredText } from "./input.js";
 import { onQueue, type SqsQueue } from "./queue.js";

@@ -11,10 +11,9 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { checkJson, limits, Verb } from "@corvo/protocol";
-import { RpcError } from "@corvo/transport";
+import { RpcError, SqsError } from "@corvo/transport";
 import { executeOwn } from "../../rpc/commands.js";
 import { endOfBatch } from "../../tracing/spans.js";
-import { SqsError } from "../errors.js";
 import type { MessageAction } from "./batch.js";
 import {
   type Input,

@@ -1,1 +1,0 @@
-export { SqsError, type SqsErrorType, toSqsError } from "@corvo/transport";
