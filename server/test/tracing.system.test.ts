@@ -479,3 +479,16 @@ it("a call of codeQ's REST API has a span, which its task continues", async () =
   const span = (await end()).spans.find(({ name }) => name === "POST CreateTask");
   expect(json.traceParent).toBe(`00-${trace}-${span?.spanId}-01`);
 });
+
+it("a worker's wait for a job is no part of that job's trace", async () => {
+  const { server, end } = await traced();
+  const { worker } = server.rpc;
+  const fetching = worker.fetchBatch({ queues: ["c"], workerId: "w", count: 1, leaseDuration: 20 });
+  await server.clock.whenTimerIsSet(20_000);
+  await server.clock.advance(5000);
+  await worker.enqueueBatch({ jobs: [{ queue: "c", traceparent: given }] });
+  await fetching;
+  const { spans } = await end();
+  const startOf = (name) => spans.find((span) => span.name === name).startTimeUnixNano;
+  expect(startOf("FetchBatch Fetch")).toBe(startOf("EnqueueBatch Enqueue"));
+});

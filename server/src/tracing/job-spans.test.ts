@@ -64,7 +64,7 @@ function traced(ratio: string) {
     const frame = spans.frame(caller, body, read, { traceparentOfLive: () => Buffer.from(traceparent) });
     const reply = toBinary(LifecycleStreamResponseSchema, create(LifecycleStreamResponseSchema, response));
     frame?.responded(reply);
-    spans.fetchedByFrame(caller, clock.monotonicMs(), reply);
+    spans.fetchedByFrame(caller, reply);
     const decoded = reads.reduce((sum, { mock }) => sum + mock.calls.length, 0);
     vi.restoreAllMocks();
     return decoded;

@@ -490,7 +490,7 @@ class LifecycleStream implements BidiStream {
       };
       const endSpans = (bytes: Uint8Array): void => {
         spans?.responded(bytes);
-        if (report.fetches) tracing.jobs?.fetchedByFrame(this.traceparent, this.lastFrameMs, bytes);
+        if (report.fetches) tracing.jobs?.fetchedByFrame(this.traceparent, bytes);
       };
       if (report.fetchOnly)
         return this.fetch(report, query, report.freeSlots === 0 || query.set?.id === "" ? 0 : idleMs, {
