@@ -202,6 +202,19 @@ export const authRows: readonly Row[] = (
       ],
     },
     {
+      method: "POST",
+      path: "/auth/keys/{key_hash}/sqs-credentials",
+      cases: [
+        {
+          what: "of a key",
+          given: aKey,
+          at: "/auth/keys/{hash}/sqs-credentials",
+          status: 200,
+          answers: { access_key_id: text, secret_access_key: text },
+        },
+      ],
+    },
+    {
       method: "GET",
       path: "/namespaces",
       cases: [

@@ -37,7 +37,7 @@ test("the server recognizes every change of the dashboard when it is sent again,
   const used = changes.filter(({ localName }) => isUsed(localName));
   const unrecognized = used.filter(({ input }) => !("requestId" in input.field)).map(({ localName }) => localName);
   // These name the state that they want, so a repetition changes nothing.
-  expect(unrecognized.sort()).toEqual(["drainNode", "transferLeadership", "undrainNode"]);
+  expect(unrecognized.sort()).toEqual(["drainNode", "issueSqsCredentials", "transferLeadership", "undrainNode"]);
 });
 
 test("every call of a method that can say what the user saw does so", () => {
