@@ -245,7 +245,7 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "key create, revoke, roles, assign, unassign",
+    command: "key create, revoke, roles, assign, unassign, sqs",
     cases: [
       { line: "key create x --role admin --dry-run", out: /would succeed; nothing was changed/ },
       { line: "key create x --role opertor", code: 2, err: /did you mean operator\?/ },
@@ -253,6 +253,7 @@ export const more: readonly CliRow[] = [
       { line: "key roles nobody", code: 3, err: /there is no key with the name/ },
       { line: "key assign nobody operator", code: 3, err: /there is no key with the name/ },
       { line: "key unassign nobody operator", code: 3, err: /there is no key with the name/ },
+      { line: "key sqs nobody", code: 3, err: /there is no key with the name/ },
     ],
   },
   {
