@@ -53,7 +53,9 @@ export interface TableReport {
 
 /** Measures Corvo against other job queues. Yields the report so far after each row. */
 export async function* runComparison(options: ComparisonOptions, installer: Installer): AsyncGenerator<TableReport> {
-  const wanted = chosen(options, [...shapes, ...(options.against ? [] : backlogRows)]);
+  // The other checkout may have no codecs.
+  const offered = options.against ? shapes.filter(({ isEncrypted }) => !isEncrypted) : [...shapes, ...backlogRows];
+  const wanted = chosen(options, offered);
   if (wanted.length === 0) return;
   const report = newReport(options, options.overrides);
   const home = mkdtempSync(join(options.directory, "corvo-bench-"));
