@@ -78,10 +78,8 @@ const heads = new Map<string, Head>();
 const headsMax = 512;
 const ids = /job_/;
 
-const startLine = /^(POST|GET|PUT|DELETE) (\/[!"$-~]*) HTTP\/1\.1$/;
-const name = /^[a-z0-9!#$%&'*+.^_`|~-]+$/;
 /** Excludes line breaks within a line, and white space that parsers treat differently. */
-const printable = /^[\t\x20-\x7e]*$/;
+const wellFormed = /^(POST|GET|PUT|DELETE) (\/[!"$-~]*) HTTP\/1\.1(?:\r\n[\w!#$%&'*+.^`|~-]+:[\t\x20-\x7e]*)*$/;
 const plainLength = /^ ?\d{1,6}$/;
 /** Headers that change the framing of a request or the purpose of its connection. */
 const unusual = new Set([
@@ -96,17 +94,16 @@ const unusual = new Set([
 ]);
 
 function parse(text: string): Head | undefined {
-  const lines = text.split("\r\n");
-  const start = startLine.exec(lines[0]!);
+  const start = wellFormed.exec(text);
   if (start === null) return undefined;
   const headers: IncomingHttpHeaders = {};
-  for (let i = 1; i < lines.length; i++) {
-    const line = lines[i]!;
-    if (!printable.test(line)) return undefined;
-    const colon = line.indexOf(":");
-    const key = line.slice(0, Math.max(0, colon)).toLowerCase();
-    const held = line.slice(colon + 1);
-    if (!name.test(key) || unusual.has(key) || Object.hasOwn(headers, key)) return undefined;
+  let lines = 0;
+  for (let lineEnd = text.indexOf("\r"); lineEnd >= 0; lines++) {
+    const colon = text.indexOf(":", lineEnd);
+    const key = text.slice(lineEnd + 2, colon).toLowerCase();
+    lineEnd = text.indexOf("\r", colon);
+    const held = text.slice(colon + 1, lineEnd < 0 ? text.length : lineEnd);
+    if (unusual.has(key) || Object.hasOwn(headers, key)) return undefined;
     if (key === "content-length" && !plainLength.test(held)) return undefined;
     headers[key] = held.trim();
   }
@@ -120,7 +117,7 @@ function parse(text: string): Head | undefined {
     url: start[2]!,
     headers: Object.freeze(headers),
     bytes: text.length + 4,
-    lines: lines.length - 1,
+    lines,
     bodyBytes,
   };
 }
