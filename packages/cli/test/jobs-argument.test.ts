@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { taskIdOf } from "../../../server/src/codeq/ids.js";
+import { messageIdOf } from "../../../server/src/sqs/actions/message.js";
 import { fakeCli } from "./support/fake-server.js";
 import { jobA, jobB } from "./support/usual-responses.js";
 
@@ -28,8 +29,8 @@ test("the beginning of an id that only one job has is that job", async () => {
   expect(JSON.parse(server.seen[0].body)).toEqual({ job_id_prefix: jobA.slice(0, 16), limit: 5 });
 });
 
-test("the id of a codeQ task is its job, in any case", async () => {
-  expect((await corvo(`retry ${taskIdOf(jobA).toUpperCase()} ${jobA}`)).code).toBe(0);
+test("the id of a codeQ task or of an SQS message is its job, in any case", async () => {
+  expect((await corvo(`retry ${taskIdOf(jobA).toUpperCase()} ${messageIdOf(jobA)} ${jobA}`)).code).toBe(0);
   expect(calls()).toEqual([`POST /api/v1/jobs/${jobA}/retry`]);
 });
 

@@ -1,5 +1,5 @@
-// Resolves the ways in which a user can name jobs: full IDs, ID prefixes, dashboard URLs, codeQ task IDs, and IDs or
-// JSON on standard input. It also remembers the most recently enqueued job on disk, so that `@last` can refer to it.
+// Resolves the ways in which a user can name jobs: full IDs, ID prefixes, dashboard URLs, UUIDs, and IDs or JSON
+// on standard input. It also remembers the most recently enqueued job on disk, so that `@last` can refer to it.
 
 import type { JobSummary } from "@corvo/gen/corvo/rest-types.js";
 import { savedTextDecoder } from "@corvo/protocol/saved-text";
@@ -17,6 +17,8 @@ export const jobsNote =
 const wholeId = /^job_[0-9a-f]{26}$/;
 /** The ID of a codeQ task is a UUID with the digits of its job. */
 const taskId = /^([0-9a-f]{8})-([0-9a-f]{4})-4([0-9a-f]{3})-8([0-9a-f]{3})-([0-9a-f]{8})0000$/i;
+/** So is the `MessageId` of an Amazon SQS message, in another layout. */
+const messageId = /^([0-9a-f]{8})-([0-9a-f]{4})-([0-9a-f]{4})-([0-9a-f]{4})-([0-9a-f]{6})000000$/i;
 const beginning = /^job_([0-9a-f]{0,25})$/;
 const charactersMin = 6;
 /** The maximum number of jobs that the error for an ambiguous prefix lists. */
@@ -93,7 +95,8 @@ async function jobIdOf(session: Session, text: string): Promise<string> {
       "job IDs look like job_18a3f7c2e41b9a000000000c41; use -o name to make a command print only IDs",
     );
   }
-  if (taskId.test(id)) return id.toLowerCase().replace(taskId, "job_$1$2$3$4$5");
+  const uuid = [taskId, messageId].find((layout) => layout.test(id));
+  if (uuid !== undefined) return id.toLowerCase().replace(uuid, "job_$1$2$3$4$5");
   return beginning.test(id) && !wholeId.test(id) ? await resolveIdPrefix(session, id) : id;
 }
 

@@ -12,11 +12,11 @@ export function age(time: string, nowMs: number): string {
 
 /**
  * Formats a job's current and maximum attempts, like `2/3`. A `max_retries` of 0 also means one attempt. The maximum is
- * left out once the job has passed it, which steps and circuit breakers allow.
+ * left out once the job has passed it, which steps and circuit breakers allow, and if it is as good as none.
  */
 export function attempts(job: { attempt: number; max_retries: number }): string {
   const max = Math.max(1, job.max_retries);
-  return job.attempt > max ? String(job.attempt) : `${job.attempt}/${max}`;
+  return job.attempt > max || max >= 100_000 ? String(job.attempt) : `${job.attempt}/${max}`;
 }
 
 /** Wraps words into lines of at most `width` columns. Longer words are not split. */

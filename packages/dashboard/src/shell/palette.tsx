@@ -1,10 +1,12 @@
 // The command palette.
+
 import { type KeyboardEvent, useEffect, useRef, useState } from "react";
 import { Icon, type IconName } from "../components/icon.js";
 import { usePolled } from "../live/use-polled.js";
 import { at, navigate } from "../router/location.js";
 import { jobsWhere } from "../words/addresses.js";
 import { inQuotes } from "../words/conditions.js";
+import { jobIdIn } from "../words/job-ids.js";
 import { useDestinations } from "./destinations.js";
 
 interface Entry {
@@ -29,9 +31,10 @@ export function Palette({ onClose }: { onClose(): void }) {
     return () => before?.focus();
   }, []);
   const word = typed.trim().toLowerCase();
+  const jobId = jobIdIn(word);
   const matches = (text: string): boolean => text.toLowerCase().includes(word);
   const entries: Entry[] = [
-    ...(/^job_\w+$/.test(word) ? [{ label: `Job ${word}`, icon: "jobs" as const, to: at("jobs", word) }] : []),
+    ...(jobId ? [{ label: `Job ${jobId}`, icon: "jobs" as const, to: at("jobs", jobId) }] : []),
     ...pages
       .filter(({ label }) => matches(label))
       .map(({ label, icon, to, key }) => ({ label, icon, to, hint: key && `g ${key}` })),

@@ -66,13 +66,16 @@ export function attemptsOf(job: Job, events: readonly SubscribeEvent[]): Attempt
   return attempts.sort((a, b) => timeOf(a) - timeOf(b));
 }
 
-/** Formats the attempt count, like `2 of 3`. Iterations and steps restart the count, so their jobs show no limit. */
+/**
+ * Formats the attempt count, like `2 of 3`. Iterations and steps restart the count, so their jobs show no limit. Neither
+ * does a job whose limit is as good as none, such as an Amazon SQS message.
+ */
 export function attemptsText(
   job: { attempt: number; maxRetries: number; agent?: unknown; stepCount?: number },
   of = "of",
 ): string {
   const limit = Math.max(1, job.maxRetries);
-  return job.agent !== undefined || job.stepCount || job.attempt > limit
+  return job.agent !== undefined || job.stepCount || job.attempt > limit || limit >= 100_000
     ? String(job.attempt)
     : `${job.attempt} ${of} ${limit}`;
 }

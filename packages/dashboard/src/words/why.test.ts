@@ -34,6 +34,7 @@ it("says where a workflow stands", () => {
 
 it("never counts more tries than a job may have", () => {
   expect(attemptsText({ attempt: 2, maxRetries: 3 })).toBe("2 of 3");
+  expect(attemptsText({ attempt: 2, maxRetries: 1_000_000 })).toBe("2");
   expect(attemptsText({ attempt: 4, maxRetries: 3 })).toBe("4");
   expect(attemptsText({ attempt: 2, maxRetries: 3, agent: {} })).toBe("2");
 });

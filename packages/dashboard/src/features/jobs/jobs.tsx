@@ -1,4 +1,5 @@
 // The page for searching jobs.
+
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { useEffect, useMemo, useState } from "react";
@@ -10,6 +11,7 @@ import { copyText } from "../../components/copy.js";
 import { PageHead } from "../../components/page-head.js";
 import { QueryBox } from "../../components/query-box.js";
 import { navigate, useQueryParameter } from "../../router/location.js";
+import { jobIdIn } from "../../words/job-ids.js";
 import { count, exact } from "../../words/numbers.js";
 import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
 import { ColumnsDialog, useChosenColumns } from "./column-choice.js";
@@ -98,7 +100,7 @@ export default function JobsPage() {
         onType={setTyping}
         suggestions={suggestions}
         onAdd={(typed) => {
-          const id = /^job_\w{20,}$/.exec(typed.trim())?.[0];
+          const id = jobIdIn(typed);
           if (id === undefined) return change(addTerm(query.fault ? "" : text, typed));
           navigate(`jobs/${id}`);
           return true;
