@@ -27,8 +27,32 @@ test("search and Corvo's workers read a body as a payload, and an SQS client rea
 });
 
 test("no producer can store a message that would break a receive", async () => {
-  const enqueued = server.rpc.worker.enqueue({ queue: "malformed", sqsMessage: Uint8Array.of(0x12, 2, 0x0a, 9) });
-  await expect(enqueued).rejects.toThrow("invalid_argument");
+  const enqueue = (hex: string) => server.rpc.worker.enqueue({ queue: "bad", sqsMessage: Buffer.from(hex, "hex") });
+  await expect(enqueue("12020a09")).rejects.toThrow("invalid_argument");
+  await expect(enqueue("1200".repeat(11))).rejects.toThrow("11 entries");
+  await expect(enqueue("0801".repeat(600_000))).rejects.toThrow("1200000 bytes");
+});
+
+test("a message backs off when one of Corvo's workers fails it", async () => {
+  const queue = await TestQueue.create(sqs);
+  const id = jobIdOf(await queue.send());
+  await server.rest.take(queue.name);
+  const { json } = await server.rest.post(`fail/${id}`, { error: "down" });
+  expect(Date.parse(json.next_attempt_at) - server.clock.nowMs()).toBe(5000);
+});
+
+test("an erased message leaves nothing readable behind", async () => {
+  const source = await serve();
+  const queue = await TestQueue.create(awsClient(source.url), {
+    FifoQueue: "true",
+    DeduplicationScope: "messageGroup",
+  });
+  const MessageAttributes = { customer: { DataType: "String", StringValue: "private" } };
+  const message = { MessageGroupId: "private", MessageDeduplicationId: "private", MessageAttributes };
+  await source.rest.delete(`jobs/${jobIdOf(await queue.send("private", message))}`);
+  await source.advance(1000);
+  const { text } = await source.rest.get("admin/backup?format=archive");
+  expect([text.includes(queue.name), text.includes("private")]).toEqual([true, false]);
 });
 
 test("an expired visibility timeout blames no worker, and isolates no job", async () => {
@@ -87,6 +111,9 @@ test.each(["archive", "json"])("a backup in the format %s keeps messages whole",
   await expect.poll(() => outcomeOf(restored.attributes()), { timeout: 20_000 }).toBe("ok");
   const messages = await restored.receive({ MessageAttributeNames: ["All"] });
   expect(messages).toMatchObject(bodies.map((Body) => ({ Body, MessageAttributes })));
+  await target.advance(30_001);
+  await target.advance(5);
+  expect(await restored.receive()).toHaveLength(bodies.length);
   if (format === "archive") expect((await restored.attributes()).VisibilityTimeout).toBe("5");
 });
 

@@ -298,6 +298,8 @@ describe("dead letters", () => {
     expect(await queue.receive()).toEqual([]);
     await queue.delete(message);
 
+    const { reasons } = (await server.rest.get(`jobs/${jobIdOf(message)}/explain`)).json;
+    expect(reasons[0]).toMatchObject({ code: "dead_letter", name: queue.name });
     const DeadLetterQueueSourceArn = (await queue.attributes()).QueueArn;
     expect(await dead.receive({ VisibilityTimeout: 0, MessageAttributeNames: ["a"] })).toMatchObject([
       {

@@ -70,6 +70,10 @@ export const limits = {
   workersMax: 100_000,
   /** The maximum size of one request or one message on a stream. */
   messageBytesMax: 16 * 1024 * 1024,
+  /** The maximum size of an Amazon SQS message's body and attributes together. */
+  sqsMessageBytesMax: 1024 * 1024,
+  /** The maximum number of attributes of an Amazon SQS message. */
+  sqsAttributesMax: 10,
   /** The maximum number of jobs that one request can enqueue, fetch or acknowledge. */
   itemsMax: rules.EnqueueBatchRequestRules.jobs.maxItems,
   /** The maximum number of jobs that one REST request can fetch or acknowledge. */

@@ -6261,6 +6261,9 @@ const (
 
 	// The job has encoded values, and only workers without a codec have asked for it lately.
 	WaitCodeNeedsCodec WaitCode = "needs_codec"
+
+	// The redrive policy of the Amazon SQS queue in `name` has moved the job here as a dead letter.
+	WaitCodeDeadLetter WaitCode = "dead_letter"
 )
 
 // RemedyAction is what a remedy asks you to do. "The job" is the one in the remedy's `job_id`.

@@ -205,10 +205,14 @@ export class Guard {
    * and to receive its body, but it grants no access before the signature has been verified. While authentication is
    * off, any credentials will do.
    */
-  readonly claimedBy = (header: (name: string) => string | undefined, peer: string): Principal | RpcError => {
+  readonly claimedBy = (
+    header: (name: string) => string | undefined,
+    peer: string,
+    authorization = awsAuthorizationOf(header),
+  ): Principal | RpcError => {
     const identity = this.directory.open
       ? this.check("", header, peer)
-      : this.directory.identifyByAccessKeyId(awsAuthorizationOf(header)?.accessKeyId ?? "");
+      : this.directory.identifyByAccessKeyId(authorization?.accessKeyId ?? "");
     return identity instanceof RpcError ? identity : this.principals.of(identity, "");
   };
 

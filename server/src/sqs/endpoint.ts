@@ -76,7 +76,7 @@ export class SqsEndpoint {
     const { actions, shards, namespaces, clock } = this.deps;
     const [{ guard }] = shards;
     const authorization = awsAuthorizationOf(exchange.header);
-    const claimed = guard.claimedBy(exchange.header, exchange.peer);
+    const claimed = guard.claimedBy(exchange.header, exchange.peer, authorization);
     if (claimed instanceof RpcError) throw authorization === undefined && !guard.directory.open ? notSigned() : claimed;
     const body = await exchange.read(claimed);
     if (claimed.identity.credential !== "none") {

@@ -1,7 +1,7 @@
-// Verifies AWS Signature Version 4. AWS's own library brings the request into its canonical form and derives the signing
-// key. Its method `sign` would do the rest too, but at three times the cost, because it hashes asynchronously.
+// Verifies AWS Signature Version 4. AWS's own library brings the URL into its canonical form and derives the signing key.
+// Its method `sign` would do the rest too, but at several times the cost, because it hashes asynchronously.
 
-import { createHmac, hash, timingSafeEqual } from "node:crypto";
+import { createHmac, createSecretKey, hash, type KeyObject, timingSafeEqual } from "node:crypto";
 import { SqsError, type SqsExchange } from "@corvo/transport";
 import { type AwsAuthorization, secretAccessKeyOf } from "../auth/aws-credentials.js";
 import type { Directory } from "../auth/key-directory.js";
@@ -13,16 +13,17 @@ const service = "sqs";
 
 /** The library takes 10 MB, so it is loaded at the first signed request. */
 async function loadLibrary() {
-  const { SignatureV4Base, getCanonicalHeaders, getSigningKey } = await import("@smithy/signature-v4");
+  const { SignatureV4Base, getSigningKey } = await import("@smithy/signature-v4");
   const { Sha256: sha256 } = await import("@smithy/core/checksum");
   class Library extends SignatureV4Base {
     constructor() {
       super({ service, sha256, region: "", credentials: { accessKeyId: "", secretAccessKey: "" } });
     }
-    canonicalRequest(url: string, headers: Record<string, string>, bodyHash: string): string {
-      const request = { method: "POST", protocol: "", hostname: "", headers, ...parseUrl(url) };
-      const canonicalHeaders = getCanonicalHeaders(request, undefined, new Set(Object.keys(headers)));
-      return this.createCanonicalRequest(request, canonicalHeaders, bodyHash);
+    /** Returns the path and the query, on a line each. Nearly all clients use the root. */
+    canonicalUrl(url: string): string {
+      if (url === "/") return "/\n";
+      const request = { method: "POST", protocol: "", hostname: "", headers: {}, ...parseUrl(url) };
+      return this.createCanonicalRequest(request, {}, "").split("\n").slice(1, 3).join("\n");
     }
     signingKey(accessKeyId: string, secretAccessKey: string, day: string, region: string): Promise<Uint8Array> {
       return getSigningKey(sha256, { accessKeyId, secretAccessKey }, day, region, service);
@@ -34,7 +35,7 @@ async function loadLibrary() {
 export class Signatures {
   private library: Awaited<ReturnType<typeof loadLibrary>> | undefined;
   /** The signing key that each API key has last needed. It lasts for one day and region. */
-  private readonly keys = new WeakMap<Identity, { scope: string; bytes: Uint8Array }>();
+  private readonly keys = new WeakMap<Identity, { scope: string; secret: KeyObject }>();
 
   constructor(private readonly directory: Directory) {}
 
@@ -58,15 +59,19 @@ export class Signatures {
     let key = this.keys.get(identity);
     if (key?.scope !== scope) {
       const secret = secretAccessKeyOf(this.directory, identity.keyHash, accessKeyId);
-      key = { scope, bytes: await library.signingKey(accessKeyId, secret, day, region) };
+      key = { scope, secret: createSecretKey(await library.signingKey(accessKeyId, secret, day, region)) };
       this.keys.set(identity, key);
     }
 
-    // A client on HTTP/2 can sign the host under its name there.
-    const headers = signedHeaders.map((name) => [name, header(name === ":authority" ? "host" : name) ?? ""]);
-    const request = library.canonicalRequest(url, Object.fromEntries(headers), hash("sha256", body));
+    let request = `POST\n${library.canonicalUrl(url)}\n`;
+    for (const name of signedHeaders) {
+      // A client on HTTP/2 can sign the host under its name there.
+      const value = header(name === ":authority" ? "host" : name) ?? "";
+      request += `${name}:${value.replace(/[ \t]+/g, " ")}\n`;
+    }
+    request += `\n${signedHeaders.join(";")}\n${hash("sha256", body)}`;
     const signedText = `AWS4-HMAC-SHA256\n${time}\n${scope}\n${hash("sha256", request)}`;
-    const expected = createHmac("sha256", key.bytes).update(signedText).digest("hex");
+    const expected = createHmac("sha256", key.secret).update(signedText).digest("hex");
     if (!timingSafeEqual(Buffer.from(expected), Buffer.from(signature)))
       throw new SqsError(
         "SignatureDoesNotMatch",

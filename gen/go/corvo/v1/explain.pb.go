@@ -113,6 +113,8 @@ const (
 	ExplainReasonCode_EXPLAIN_REASON_CODE_HANDED_BACK ExplainReasonCode = 80
 	// The job has encoded values, and only workers without a codec have asked for it lately.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_NEEDS_CODEC ExplainReasonCode = 330
+	// The redrive policy of the Amazon SQS queue in `name` has moved the job here as a dead letter.
+	ExplainReasonCode_EXPLAIN_REASON_CODE_DEAD_LETTER ExplainReasonCode = 420
 )
 
 // Enum value maps for ExplainReasonCode.
@@ -150,6 +152,7 @@ var (
 		28:  "EXPLAIN_REASON_CODE_PARKED",
 		80:  "EXPLAIN_REASON_CODE_HANDED_BACK",
 		330: "EXPLAIN_REASON_CODE_NEEDS_CODEC",
+		420: "EXPLAIN_REASON_CODE_DEAD_LETTER",
 	}
 	ExplainReasonCode_value = map[string]int32{
 		"EXPLAIN_REASON_CODE_UNSPECIFIED":            0,
@@ -184,6 +187,7 @@ var (
 		"EXPLAIN_REASON_CODE_PARKED":                 28,
 		"EXPLAIN_REASON_CODE_HANDED_BACK":            80,
 		"EXPLAIN_REASON_CODE_NEEDS_CODEC":            330,
+		"EXPLAIN_REASON_CODE_DEAD_LETTER":            420,
 	}
 )
 
@@ -902,7 +906,7 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\x12estimated_start_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x10estimatedStartAt\x123\n" +
 	"\n" +
 	"root_cause\x18\xaa\x01 \x01(\v2\x13.corvo.v1.RootCauseR\trootCause\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xa5\t\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xcb\t\n" +
 	"\x11ExplainReasonCode\x12#\n" +
 	"\x1fEXPLAIN_REASON_CODE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19EXPLAIN_REASON_CODE_READY\x10\x01\x12\x1f\n" +
@@ -936,7 +940,8 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"$EXPLAIN_REASON_CODE_HANDLER_STOPPING\x10\x1d\x12\x1e\n" +
 	"\x1aEXPLAIN_REASON_CODE_PARKED\x10\x1c\x12#\n" +
 	"\x1fEXPLAIN_REASON_CODE_HANDED_BACK\x10P\x12$\n" +
-	"\x1fEXPLAIN_REASON_CODE_NEEDS_CODEC\x10\xca\x02*\xc9\x04\n" +
+	"\x1fEXPLAIN_REASON_CODE_NEEDS_CODEC\x10\xca\x02\x12$\n" +
+	"\x1fEXPLAIN_REASON_CODE_DEAD_LETTER\x10\xa4\x03*\xc9\x04\n" +
 	"\fRemedyAction\x12\x1d\n" +
 	"\x19REMEDY_ACTION_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13REMEDY_ACTION_RETRY\x10\x01\x12\x18\n" +

@@ -46,6 +46,7 @@ class ExplainReasonCode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EXPLAIN_REASON_CODE_PARKED: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_HANDED_BACK: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_NEEDS_CODEC: _ClassVar[ExplainReasonCode]
+    EXPLAIN_REASON_CODE_DEAD_LETTER: _ClassVar[ExplainReasonCode]
 
 class RemedyAction(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -99,6 +100,7 @@ EXPLAIN_REASON_CODE_HANDLER_STOPPING: ExplainReasonCode
 EXPLAIN_REASON_CODE_PARKED: ExplainReasonCode
 EXPLAIN_REASON_CODE_HANDED_BACK: ExplainReasonCode
 EXPLAIN_REASON_CODE_NEEDS_CODEC: ExplainReasonCode
+EXPLAIN_REASON_CODE_DEAD_LETTER: ExplainReasonCode
 REMEDY_ACTION_UNSPECIFIED: RemedyAction
 REMEDY_ACTION_RETRY: RemedyAction
 REMEDY_ACTION_CANCEL: RemedyAction

@@ -66,6 +66,8 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
       return `waiting for a handler${workers[0] ? ` on ${workers[0]}` : ""} to stop${left && `, for at most ${left}`}`;
     case Code.NEEDS_CODEC:
       return "waiting for a worker with a codec";
+    case Code.DEAD_LETTER:
+      return `dead letter from ${reason.name}`;
     case Code.HANDED_BACK:
       return `waiting for a worker whose code fits its steps${left && `, parked in ${left}`}`;
     case Code.CANCELLING:

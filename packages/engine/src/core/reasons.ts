@@ -40,6 +40,7 @@ export const ReasonCode = {
   handlerStopping: 29,
   handedBack: 80,
   needsCodec: 330,
+  deadLetter: 420,
 } as const;
 
 /** One reason why a job is not running. Times are Unix milliseconds. The proto says which fields each code sets. */

@@ -55,6 +55,7 @@ const passing: ReadonlySet<number> = new Set([
   ReasonCode.retryBackoff,
   ReasonCode.expires,
   ReasonCode.handlerStopping,
+  ReasonCode.deadLetter,
 ]);
 
 /** Explains why an unfinished job is not running. */

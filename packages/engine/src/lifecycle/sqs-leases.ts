@@ -22,10 +22,13 @@ export function noteConsumer(s: State, row: number, isSqsClient: boolean): void 
     updateFacts(s, row, { firstReceivedMs: jobs.startedMs(row) });
 }
 
-/** Fails the attempt of an active job whose visibility timeout has ended. */
+/**
+ * Fails the attempt of an active job whose visibility timeout has ended. A message that an SQS client has sent is visible
+ * again at once, so its back-off applies only if one of Corvo's workers fails it.
+ */
 export function failAsNotDeleted(s: State, row: number): void {
   const change = new DocumentEdit();
   change.kind = FailureKind.NOT_DELETED;
   change.error = notDeletedText;
-  failAttempt(s, row, change, { leaseLost: true });
+  failAttempt(s, row, change, { leaseLost: true, afterMs: s.job(row).request.hasSqsMessage ? 0 : undefined });
 }

@@ -141,9 +141,8 @@ function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Viol
     return aboutField("INVALID_VALUE", "stable_key", "can only be set by the server. Remove it from the request.");
   if (r.importedHoldEnd > r.importedHoldStart && !options.imported)
     return aboutField("INVALID_VALUE", "imported_hold", "can only be set by the server. Remove it from the request.");
-  // This throws for malformed bytes, which would otherwise fail each receive that gets the job.
-  if (r.hasSqsMessage) void new SqsMessageReader().read(r.sqsMessageBytes).attributes;
   return (
+    (r.sqsMessageEnd > r.sqsMessageStart ? sqsMessageViolation(r.sqsMessageBytes) : undefined) ??
     relationsFormViolation(r) ??
     checks.checkEnqueueRequest(r, checker, options) ??
     (r.creatorEnd > r.creatorStart ? creatorViolation(r, options) : undefined) ??
@@ -153,6 +152,18 @@ function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Viol
     relationsViolation(r, options) ??
     (r.hasFlow ? jobFlowViolation(r, options) : undefined)
   );
+}
+
+/** Any client can set this field, so it gets the limits of the SQS endpoint. IDs and the encoding add a few kilobytes. */
+function sqsMessageViolation(bytes: Uint8Array): Violation | undefined {
+  const bytesMax = limits.sqsMessageBytesMax + 4096;
+  if (bytes.length > bytesMax) return tooLarge("sqs_message", bytes.length, "bytes", bytesMax);
+  const message = new SqsMessageReader().read(bytes);
+  if (message.attributesCount > limits.sqsAttributesMax)
+    return tooLarge("sqs_message", message.attributesCount, "entries", limits.sqsAttributesMax);
+  // This throws for malformed bytes, which would otherwise fail each receive that gets the job.
+  void message.attributes;
+  return undefined;
 }
 
 const periodWithoutKey = aboutField(

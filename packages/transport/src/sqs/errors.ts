@@ -97,5 +97,6 @@ export function toSqsError(thrown: unknown): SqsError {
   if (thrown instanceof SqsError) return thrown;
   if (!(thrown instanceof RpcError)) return new SqsError("InternalFailure", "internal error", { cause: thrown });
   const type = ofReasons[thrown.reason] ?? ofCodes[thrown.code] ?? "InternalFailure";
-  return new SqsError(type, thrown.message, { cause: thrown.more.cause });
+  // A position in the batch that the server has built means nothing to the client.
+  return new SqsError(type, thrown.message.replace(/^job \d+: /, ""), { cause: thrown.more.cause });
 }

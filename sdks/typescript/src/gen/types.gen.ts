@@ -6,7 +6,7 @@ import type { CallOptions, ChangeOptions } from "../core/calls.js";
  * A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain
  * the details.
  */
-export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling" | "handler_stopping" | "parked" | "handed_back" | "needs_codec";
+export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling" | "handler_stopping" | "parked" | "handed_back" | "needs_codec" | "dead_letter";
 
 /** What a remedy asks you to do. "The job" is the one in the remedy's `job_id`. */
 export type RemedyAction = "retry" | "cancel" | "cancel_by_force" | "cancel_and_undo" | "approve" | "signal" | "explain" | "list_steps" | "list_budgets" | "resume_queue" | "resume_queues" | "set_queue_concurrency" | "resume_limit" | "set_limit_concurrency" | "set_limit_rate" | "probe_limit" | "reset_limit";

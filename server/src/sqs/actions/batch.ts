@@ -13,7 +13,7 @@ export interface MessageAction<Entry> {
   authorize(sqs: SqsCall, entries: readonly Input[]): Call;
   /** Throws an `SqsError` if the entry is invalid. */
   read(entry: Input, queue: SqsQueue): Entry;
-  /** Returns each entry's result or error. It throws if the whole command fails, which clients know how to retry. */
+  /** Returns each entry's own result or error. It throws if the whole command fails, which clients know how to retry. */
   run(sqs: SqsCall, call: Call, queue: SqsQueue, entries: Entry[]): Promise<(object | SqsError)[]>;
 }
 
@@ -34,7 +34,7 @@ export function forBatch<Entry>(action: MessageAction<Entry>): Action {
     const queue = queueOfUrl(sqs, call);
     const response = { Successful: [] as object[], Failed: [] as object[] };
     const report = (Id: unknown, result: object | SqsError): void => {
-      if (!(result instanceof SqsError)) response.Successful.push({ Id, ...result });
+      if (!(result instanceof SqsError)) response.Successful.push(Object.assign(result, { Id }));
       else
         response.Failed.push({
           Id,

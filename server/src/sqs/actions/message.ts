@@ -1,11 +1,9 @@
 // The parts of a message that both sending and receiving need: its IDs, its attributes and their digest.
 
 import { hash } from "node:crypto";
-import { parseJobId, quoted } from "@corvo/protocol";
+import { limits, parseJobId, quoted } from "@corvo/protocol";
 import { SqsError } from "@corvo/transport";
 import { type Input, invalidParameter, isObject, mapEntries, optionalText } from "./input.js";
-
-const attributesMax = 10;
 
 export interface MessageAttribute {
   readonly name: string;
@@ -38,11 +36,12 @@ export function isBinary(type: string): boolean {
 
 /** Reads `MessageAttributes` or `MessageSystemAttributes`, and sorts them by name. */
 export function readMessageAttributes(input: Input, parameter: string): MessageAttribute[] {
+  if (input[parameter] === undefined) return [];
   const entries = mapEntries(input, parameter);
-  if (entries.length > attributesMax)
+  if (entries.length > limits.sqsAttributesMax)
     throw invalidParameter(
       parameter,
-      `the message has ${entries.length} attributes, but the limit is ${attributesMax}`,
+      `the message has ${entries.length} attributes, but the limit is ${limits.sqsAttributesMax}`,
     );
   return entries.sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, given]) => readAttribute(parameter, name, given));
 }

@@ -1,6 +1,6 @@
 // The attributes that a queue can have, with their defaults and their valid values.
 
-import { quoted } from "@corvo/protocol";
+import { limits, quoted } from "@corvo/protocol";
 import { SqsError } from "@corvo/transport";
 import { type Input, isObject, textMap } from "./input.js";
 import { isFifo, type QueueSettings } from "./queue.js";
@@ -8,7 +8,7 @@ import { isFifo, type QueueSettings } from "./queue.js";
 export const delaySecondsMax = 900;
 export const waitSecondsMax = 20;
 export const visibilitySecondsMax = 43_200;
-export const messageBytesMax = 1_048_576;
+export const messageBytesMax = limits.sqsMessageBytesMax;
 
 interface Attribute {
   readonly default?: string;

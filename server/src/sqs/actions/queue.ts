@@ -32,8 +32,16 @@ export function findQueue({ deps }: SqsCall, call: Call, name: string): SqsQueue
   fullName(principalOf(call), name);
   const record = readsOf(deps, call).sqsQueue(name);
   if (record === undefined) return undefined;
-  const settings: QueueSettings = record.document === "" ? noSettings : JSON.parse(record.document);
-  return Object.assign(record, settings);
+  return Object.assign(record, parseSettings(record.document));
+}
+
+/** The settings that were parsed last. Most requests are for the same queue, or for one with the same settings. */
+let parsed = { document: "", settings: noSettings };
+
+function parseSettings(document: string): QueueSettings {
+  if (document !== parsed.document)
+    parsed = { document, settings: document === "" ? noSettings : JSON.parse(document) };
+  return parsed.settings;
 }
 
 export function queueNamed(sqs: SqsCall, call: Call, name: string): SqsQueue {
@@ -46,7 +54,8 @@ export function queueNamed(sqs: SqsCall, call: Call, name: string): SqsQueue {
 export function nameInUrl({ input }: SqsCall): string {
   const url = requiredText(input, "QueueUrl");
   try {
-    return decodeURIComponent(url.split("/").findLast(Boolean) ?? "");
+    const name = url.slice(url.lastIndexOf("/", url.length - 2) + 1, url.endsWith("/") ? -1 : undefined);
+    return name.includes("%") ? decodeURIComponent(name) : name;
   } catch {
     throw new SqsError("InvalidAddress", `${quoted(url)} is not the URL of a queue.`);
   }

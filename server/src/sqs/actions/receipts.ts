@@ -2,11 +2,10 @@
 // It need not be secret, because the engine lets it act only on a job that an SQS client has received from that queue.
 
 import { fromBinary } from "@bufbuild/protobuf";
-import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeSqsReceiptsCommand, type SqsReceiptInit } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
 import { SqsReceiptsResultSchema } from "@corvo/gen/corvo/internal/v1/sqs_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { isRefusal, quoted, Verb } from "@corvo/protocol";
+import { bytesOf, isRefusal, quoted, Verb } from "@corvo/protocol";
 import { SqsError } from "@corvo/transport";
 import { submitChecked } from "../../rpc/changes.js";
 import { toCommand } from "../../rpc/commands.js";
@@ -17,7 +16,6 @@ import { onQueue, type SqsQueue } from "./queue.js";
 import { visibilitySecondsMax } from "./queue-attributes.js";
 
 const { ackBatch, heartbeat, release } = WorkerService.method;
-const writer = new Writer();
 const withoutRequestId = { requestHash: undefined, dependsOn: false };
 
 export function receiptOf(queue: string, jobId: string, fence: number): string {
@@ -35,8 +33,8 @@ function readReceipt(entry: Input, { name }: SqsQueue): SqsReceiptInit {
 }
 
 const applyReceipts: MessageAction<SqsReceiptInit>["run"] = async ({ deps }, call, { name }, receipts) => {
-  encodeSqsReceiptsCommand(writer.reset(), { queue: name, receipts });
-  const command = toCommand(deps, call, Verb.SQS_RECEIPTS, writer.copy(), withoutRequestId);
+  const body = bytesOf(encodeSqsReceiptsCommand, { queue: name, receipts });
+  const command = toCommand(deps, call, Verb.SQS_RECEIPTS, body, withoutRequestId);
   const response = await submitChecked(deps, call, command);
   if (isRefusal(response)) return onQueue(name, Promise.reject(toRpcError(response)));
   const results: (object | SqsError)[] = receipts.map(() => ({}));

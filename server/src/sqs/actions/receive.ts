@@ -1,15 +1,15 @@
 // Receives messages with a fetch whose lease is the visibility timeout. A job from Corvo's own API arrives as its JSON.
 
 import { hash } from "node:crypto";
-import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { mapRanges } from "@corvo/gen/corvo/fast/runtime.js";
 import { SqsDeliveryReader } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
 import {
   encodeFetchBatchRequest,
-  type FetchBatchJobReader,
+  FetchBatchJobReader,
   FetchBatchResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandRule, parseJobId, Verb } from "@corvo/protocol";
+import { bytesOf, commandRule, parseJobId, Verb } from "@corvo/protocol";
 import { checkRoomForResponse } from "@corvo/transport";
 import { fetchJobs } from "../../api/native/fetch.js";
 import { validated } from "../../rpc/commands.js";
@@ -21,8 +21,8 @@ import { accountId, arnOf, isFifo, queueOfUrl } from "./queue.js";
 import { numberAttribute, visibilitySecondsMax, waitSecondsMax } from "./queue-attributes.js";
 import { receiptOf } from "./receipts.js";
 
-const writer = new Writer();
 const response = new FetchBatchResponseReader();
+const leasedJob = new FetchBatchJobReader();
 const delivery = new SqsDeliveryReader();
 const fetchRule = commandRule(Verb.FETCH_BATCH);
 
@@ -42,24 +42,24 @@ export async function receiveMessage(sqs: SqsCall): Promise<object> {
   checkRoomForResponse(call.principal);
 
   // SQS clients have no names, so the list of workers has one entry for each queue and client address.
-  const worker = {
-    workerId: `sqs:${queue.name.slice(0, 80)}`,
-    hostname: deps.guard.networkOf(call),
-    queues: [queue.name],
-  };
-  const fetch = async (requestId?: string): Promise<FetchBatchJobReader[] | undefined> => {
-    encodeFetchBatchRequest(writer.reset(), { ...worker, count, sqsVisibilityTimeout: visibilitySeconds, requestId });
-    const { command } = validated(deps, call, fetchRule, writer.copy());
-    const left = deps.workers.waits(namespaceName(call), worker);
-    const query = { ...worker, leaseSeconds: visibilitySeconds };
+  const [workerId, hostname, queues] = [`sqs:${queue.name.slice(0, 80)}`, deps.guard.networkOf(call), [queue.name]];
+  const query = { workerId, hostname, queues, leaseSeconds: visibilitySeconds };
+  const fetch = async (requestId?: string): Promise<object[] | undefined> => {
+    const request = { workerId, hostname, queues, count, sqsVisibilityTimeout: visibilitySeconds, requestId };
+    const { command } = validated(deps, call, fetchRule, bytesOf(encodeFetchBatchRequest, request));
+    const left = deps.workers.waits(namespaceName(call), query);
     const leased = await fetchJobs(deps, call, command, query, waitSeconds * 1000).finally(left);
-    return leased && response.read(leased).jobs;
+    if (leased === undefined) return undefined;
+    const { jobsStart, jobsEnd, jobsCount } = response.read(leased);
+    return mapRanges(leased, jobsStart, jobsEnd, jobsCount, (buf, start, end) =>
+      messageOf(sqs, queue.name, leasedJob.read(buf, start, end), wanted),
+    );
   };
-  const requestId = attemptId && hash("sha256", JSON.stringify([worker, count, visibilitySeconds, attemptId]));
-  let jobs = await fetch(requestId);
+  const requestId = attemptId && hash("sha256", JSON.stringify([query, count, attemptId]));
+  let messages = await fetch(requestId);
   // A repeated attempt gets the same messages while they are in flight, and new ones after that.
-  if (requestId !== undefined && jobs?.length === 0) jobs = await fetch();
-  return jobs?.length ? { Messages: jobs.map((job) => messageOf(sqs, queue.name, job, wanted)) } : {};
+  if (requestId !== undefined && messages?.length === 0) messages = await fetch();
+  return messages?.length ? { Messages: messages } : {};
 }
 
 /** The names of the system attributes and of the message's own attributes that the client has asked for. */

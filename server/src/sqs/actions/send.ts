@@ -2,7 +2,6 @@
 // with the body. Corvo keeps a payload's bytes, so the body returns unchanged in both cases.
 
 import { hash } from "node:crypto";
-import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeSqsMessage } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
 import {
   EnqueueBatchResponseReader,
@@ -10,7 +9,7 @@ import {
   encodeEnqueueBatchRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { checkJson, limits, Verb } from "@corvo/protocol";
+import { bytesOf, checkJson, limits, Verb } from "@corvo/protocol";
 import { RpcError, SqsError } from "@corvo/transport";
 import { executeOwn } from "../../rpc/commands.js";
 import { endOfBatch } from "../../tracing/spans.js";
@@ -38,10 +37,10 @@ interface NewMessage {
   job: EnqueueRequestInit;
   /** The size that SQS limits, which includes the attributes. */
   bytes: number;
-  digests: Record<string, string | undefined>;
+  /** It has only the digests until the job has its ID. */
+  result: Record<string, string | undefined>;
 }
 
-const writer = new Writer();
 const response = new EnqueueBatchResponseReader();
 
 export const send: MessageAction<NewMessage> = {
@@ -51,16 +50,17 @@ export const send: MessageAction<NewMessage> = {
     const bytes = messages.reduce((sum, message) => sum + message.bytes, 0);
     if (bytes > messageBytesMax)
       throw new SqsError("BatchRequestTooLong", `The batch has ${bytes} bytes, but the limit is ${messageBytesMax}.`);
-    encodeEnqueueBatchRequest(writer.reset(), { jobs: messages.map(({ job }) => job) });
+    const request = bytesOf(encodeEnqueueBatchRequest, { jobs: messages.map(({ job }) => job) });
     const spans = endOfBatch("EnqueueBatch", call);
     try {
-      const added = await onQueue(name, executeOwn(deps, call, Verb.ENQUEUE_BATCH, writer.copy()));
+      const added = await onQueue(name, executeOwn(deps, call, Verb.ENQUEUE_BATCH, request));
       spans?.done(added);
-      return response.read(added).jobIds.map((id, i) => ({
-        MessageId: messageIdOf(id),
-        SequenceNumber: isFifo(name) ? sequenceNumberOf(id) : undefined,
-        ...messages[i].digests,
-      }));
+      return response.read(added).jobIds.map((id, i) => {
+        const { result } = messages[i];
+        result.MessageId = messageIdOf(id);
+        if (isFifo(name)) result.SequenceNumber = sequenceNumberOf(id);
+        return result;
+      });
     } catch (error) {
       spans?.failed(error instanceof RpcError ? error.code : "internal");
       throw error;
@@ -84,30 +84,28 @@ function readMessage(entry: Input, queue: SqsQueue): NewMessage {
   const delaySeconds = optionalInteger(entry, "DelaySeconds", 0, delaySecondsMax);
   const order = isFifo(queue.name) ? fifoOrder(entry, queue, body, delaySeconds) : standardOrder(entry, delaySeconds);
   const traceHeader = traceHeaderIn(systemAttributes);
-  encodeSqsMessage(writer.reset(), { isText, attributes, traceHeader, deduplicationId: order.id });
   const job: EnqueueRequestInit = {
     queue: queue.name,
     payloadJson: isText ? JSON.stringify(text) : body,
-    // A message returns as soon as its visibility timeout ends, until it is deleted or becomes a dead letter.
+    // A message returns until it is deleted or becomes a dead letter.
     maxRetries: limits.attemptsMax,
-    retryBackoff: "none",
     delayMs: 1000 * (order.delaySeconds ?? numberAttribute(queue, "DelaySeconds")),
     // Amazon's default of four days does not apply, so that nobody loses a backlog without having asked for it.
     expireAfterMs: 1000 * Number(queue.attributes.MessageRetentionPeriod ?? 0),
     flow: order.flow,
-    sqsMessage: writer.pos === 0 ? undefined : writer.copy(),
+    sqsMessage: bytesOf(encodeSqsMessage, { isText, attributes, traceHeader, deduplicationId: order.id }),
     sqsNeedsQueue: true,
     sqsDeduplicationKey: order.key,
   };
-  const digests = {
+  const result = {
     MD5OfMessageBody: hash("md5", body),
     MD5OfMessageAttributes: md5OfAttributes(attributes),
     MD5OfMessageSystemAttributes: md5OfAttributes(systemAttributes),
   };
-  return { job, bytes, digests };
+  return { job, bytes, result };
 }
 
-/** What depends on the kind of the queue. `id` is the deduplication ID, and `key` is that ID within its scope. */
+/** What depends on the kind of the queue. `id` is the deduplication ID, and `key` is a hash of that ID within its scope. */
 interface Order {
   flow?: EnqueueRequestInit["flow"];
   delaySeconds?: number;
@@ -130,7 +128,8 @@ function fifoOrder(entry: Input, { attributes }: SqsQueue, body: Uint8Array, del
   if (given === undefined && attributes.ContentBasedDeduplication !== "true")
     throw invalidParameter("MessageDeduplicationId", "set it, or turn on the queue's ContentBasedDeduplication");
   const id = given ?? hash("sha256", body);
-  const key = attributes.DeduplicationScope === "messageGroup" ? `${group} ${id}` : id;
+  // The key outlasts its job, even an erased one, so it must not reveal the IDs.
+  const key = hash("sha256", attributes.DeduplicationScope === "messageGroup" ? `${group} ${id}` : id, "base64");
   return { flow: { sequence: { key: group } }, id, key };
 }
 

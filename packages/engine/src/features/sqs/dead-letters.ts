@@ -3,13 +3,15 @@
 
 import { updateFacts } from "../../core/document.js";
 import type { LeaseCheck } from "../../core/hooks.js";
+import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
 import { findQueueNamed } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
+import { textOf } from "../../core/tables/bytes.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { tenantOf } from "../../core/tenant.js";
 import { moveUnfinishedJob } from "../../lifecycle/job-commands.js";
 import { receivedOverSqs } from "../../lifecycle/sqs-leases.js";
-import { settingsOf } from "./queues.js";
+import { readSettings, settingsOf } from "./queues.js";
 
 /** Returns how often a job has been delivered in its present queue. */
 export function receiveCount(s: State, row: number): number {
@@ -19,7 +21,7 @@ export function receiveCount(s: State, row: number): number {
 export function deadLetterCheck(s: State, queue: Queue): LeaseCheck | undefined {
   const settings = settingsOf(s, queue);
   if (!settings?.hasDeadLetterQueue) return undefined;
-  const { deadLetterQueue, maxReceiveCount } = settings.load();
+  const { deadLetterQueue, maxReceiveCount } = readSettings(settings);
   // Whoever set the policy could use both queues, so the consumer's queue scope need not include the target.
   const target = findQueueNamed(s, tenantOf(queue.namespace), deadLetterQueue);
   if (target === undefined) return undefined;
@@ -33,6 +35,13 @@ export function deadLetterCheck(s: State, queue: Queue): LeaseCheck | undefined 
       updateFacts(s, row, { deadLetterSource: queue.ownBytes });
     };
   };
+}
+
+export function explainDeadLetter({ s, row, isInLine }: ExplainSubject, reasons: Reason[]): void {
+  const name = isInLine ? textOf(s.job(row).document.deadLetterSourceBytes) : "";
+  if (name === "") return;
+  const message = `The job is a dead letter from the queue ${name}, where it was received too often without being deleted.`;
+  reasons.push({ code: ReasonCode.deadLetter, message, name });
 }
 
 /** A dead letter that an operator moves back would otherwise leave again without another delivery. */

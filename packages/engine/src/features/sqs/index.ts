@@ -4,19 +4,21 @@
 import { beginMessage, endMessage, putBytes, putUint64, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { SqsDeliveryTag } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
 import { PurgeSqsQueueCommandSchema, PutSqsQueueCommandSchema } from "@corvo/gen/corvo/internal/v1/sqs_pb.js";
-import { FetchBatchJobTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { EnqueueRequestReader, FetchBatchJobTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { Verb } from "@corvo/protocol";
+import { readDocument } from "../../core/document.js";
 import { defineFeature, internalCommand, rawCommand } from "../../core/feature.js";
 import { findQueueNamed } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { receivedOverSqs } from "../../lifecycle/sqs-leases.js";
-import { deadLetterCheck, restartReceiveCount } from "./dead-letters.js";
+import { deadLetterCheck, explainDeadLetter, restartReceiveCount } from "./dead-letters.js";
 import { findOriginal, keyTable, takeKey } from "./deduplication.js";
 import { noSuchQueue, purgeQueue, putQueue, settingsOf, settingsTable, sqsQueue, sqsQueueNames } from "./queues.js";
 import { applyReceipts, showIfNeverHidden } from "./receipts.js";
 
 const { field } = EnqueueRequestSchema;
+const requestReader = new EnqueueRequestReader();
 
 export const sqs = defineFeature({
   tables: [settingsTable, keyTable],
@@ -36,6 +38,7 @@ export const sqs = defineFeature({
     beforeLease: (s, queue, fetch) => (fetch.hasSqsVisibilityTimeout ? deadLetterCheck(s, queue) : undefined),
     leased: showIfNeverHidden,
     describeLease,
+    explainJob: explainDeadLetter,
     moved: restartReceiveCount,
     // An operator has taken the job from its client, so the client's delete must not complete it.
     leaseRevoked: (s, row) => s.jobs.clearFlag(row, receivedOverSqs),
@@ -44,10 +47,11 @@ export const sqs = defineFeature({
 });
 
 function describeLease(s: State, row: number, out: Writer): void {
-  const { request, document, startedMs } = s.job(row);
+  const request = s.readRequest(row, requestReader);
+  const document = s.jobs.document(row) === 0 ? undefined : readDocument(s, row);
   const at = beginMessage(out, FetchBatchJobTag.sqs);
-  if (request.hasSqsMessage) putBytes(out, SqsDeliveryTag.message, request.sqsMessageBytes);
-  putUint64(out, SqsDeliveryTag.firstReceivedMs, document.firstReceivedMs || startedMs);
-  if (document.hasDeadLetterSource) putBytes(out, SqsDeliveryTag.deadLetterSource, document.deadLetterSourceBytes);
+  if (request.sqsMessageEnd > request.sqsMessageStart) putBytes(out, SqsDeliveryTag.message, request.sqsMessageBytes);
+  putUint64(out, SqsDeliveryTag.firstReceivedMs, document?.firstReceivedMs || s.jobs.startedMs(row));
+  if (document?.hasDeadLetterSource) putBytes(out, SqsDeliveryTag.deadLetterSource, document.deadLetterSourceBytes);
   endMessage(out, at);
 }

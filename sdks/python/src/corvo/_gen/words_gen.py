@@ -22,7 +22,7 @@ __all__ = [
 ]
 """The types that `corvo` exports. The others are in `corvo.admin`."""
 
-WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "deadlock", "signal_taken", "cancelling", "handler_stopping", "parked", "handed_back", "needs_codec"]
+WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "deadlock", "signal_taken", "cancelling", "handler_stopping", "parked", "handed_back", "needs_codec", "dead_letter"]
 """A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
 details.
 """

@@ -8,6 +8,130 @@ import type { Writer } from "../../fast/runtime.js";
 import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
+/** Reads corvo.internal.v1.SqsSettings. */
+export class SqsSettingsReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
+  documentStart = 0;
+  documentEnd = 0;
+  deadLetterQueueStart = 0;
+  deadLetterQueueEnd = 0;
+  maxReceiveCount = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.documentStart = 0;
+    this.documentEnd = 0;
+    this.deadLetterQueueStart = 0;
+    this.deadLetterQueueEnd = 0;
+    this.maxReceiveCount = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.documentEnd !== 0) this.hasUnknown = true;
+          this.documentStart = pos;
+          this.documentEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.deadLetterQueueEnd !== 0) this.hasUnknown = true;
+          this.deadLetterQueueStart = pos;
+          this.deadLetterQueueEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.maxReceiveCount = b;
+          } else {
+            this.pos = pos;
+            this.maxReceiveCount = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+  get documentBytes(): Uint8Array { return bytesAt(this.buf, this.documentStart, this.documentEnd); }
+  get document(): string { return textAt(this.buf, this.documentStart, this.documentEnd); }
+  get hasDocument(): boolean { return this.documentEnd > this.documentStart; }
+  get deadLetterQueueBytes(): Uint8Array { return bytesAt(this.buf, this.deadLetterQueueStart, this.deadLetterQueueEnd); }
+  get deadLetterQueue(): string { return textAt(this.buf, this.deadLetterQueueStart, this.deadLetterQueueEnd); }
+  get hasDeadLetterQueue(): boolean { return this.deadLetterQueueEnd > this.deadLetterQueueStart; }
+}
+
+/** Tags of corvo.internal.v1.SqsSettings for the put functions. */
+export const SqsSettingsTag = {
+  document: 10,
+  deadLetterQueue: 18,
+  maxReceiveCount: 24,
+} as const;
+
+/** What `encodeSqsSettings` writes. What is absent or zero is not written. */
+export interface SqsSettingsInit {
+  document?: string | Uint8Array;
+  deadLetterQueue?: string | Uint8Array;
+  maxReceiveCount?: number;
+}
+
+/** Writes the fields of corvo.internal.v1.SqsSettings, without a length before them. */
+export function encodeSqsSettings(w: Writer, init: SqsSettingsInit): void {
+  if (init.document !== undefined && init.document.length > 0) putStringOrBytes(w, 10, init.document);
+  if (init.deadLetterQueue !== undefined && init.deadLetterQueue.length > 0) putStringOrBytes(w, 18, init.deadLetterQueue);
+  if (init.maxReceiveCount !== undefined && init.maxReceiveCount !== 0) putUint32(w, 24, init.maxReceiveCount);
+}
+
 /** Reads corvo.internal.v1.SqsReceiptsCommand. */
 export class SqsReceiptsCommandReader extends Reader {
   buf: Uint8Array = nothing;
