@@ -11,6 +11,26 @@
       gives: { forwarded: false }
       eventually: true
 
+# A stream has its headers only once, and an SDK tries a leader again after 10 s.
+- name: a producer that stays on one stream moves to a leader that has failed its first probe
+  tags: [sdk, streams]
+  steps:
+    - follower:
+      as: follower
+    - leaderUrl: another server
+    - connect: { client: producer, url: $follower.url, tries: 1 }
+    - route: &produce { verb: enqueue, client: producer, queue: =q, payload: 1 }
+      gives: { requests: 0 }
+      eventually: true
+    - otherServer:
+      gives: { received: [GetServerInfo] }
+      eventually: true
+    - net: {}
+    - route: *produce
+      gives: { forwarded: false }
+      eventually: true
+      withinMs: 20000
+
 - name: "calls and a worker stay with the follower if the leader's URL {does}"
   each:
     - { does: refuses connections, url: refuses, received: [] }

@@ -263,6 +263,7 @@ func (c *Client) sendFrame(ctx context.Context, t target, r *route, calls []*fra
 		if response, mayHaveRun = exchangeOn(ctx, s, frame, longest, isOwn); response == nil {
 			s.close()
 		} else {
+			c.servers.followInBackground(c.Life, t, s.leader)
 			r.callStreams.put(s)
 		}
 	case len(calls) == 1:

@@ -74,6 +74,7 @@ func (c *Client) exchangeAt(ctx context.Context, t target, f *Frame) (*FrameResp
 			s.close()
 			response = nil
 		} else {
+			c.servers.followInBackground(c.Life, t, s.leader)
 			r.streams.put(s)
 		}
 	}

@@ -147,6 +147,8 @@ type stream struct {
 	timer  *time.Timer
 	sent   int // bytes
 	buffer []byte
+	// leader is what the stream's response names in leaderHeader. It counts for each frame, as it would for each call.
+	leader string
 }
 
 // openStream returns a stream whose empty first frame has been answered, or nil.
@@ -173,7 +175,8 @@ func (c *Client) openStream(t target, url string) *stream {
 			response.Header.Get("Content-Type") == "application/connect+proto" {
 			// Each method answers an empty frame with an empty message, unless it has an error to report.
 			if first, err := s.receive(); err == nil && len(first) == 0 {
-				c.servers.followInBackground(c.Life, t, response.Header.Get(leaderHeader))
+				s.leader = response.Header.Get(leaderHeader)
+				c.servers.followInBackground(c.Life, t, s.leader)
 				return s
 			}
 		}

@@ -64,7 +64,7 @@ export class FrameStreams<Request, Response> {
     private readonly endpoint: Endpoint,
     private readonly baseUrl: string,
     private readonly identity: Identity,
-    /** Called with the response headers of each stream. */
+    /** Called after each frame with the response headers of its stream, so that it counts like a request of its own. */
     private readonly onHeaders: (headers: Record<string, unknown>) => void,
   ) {}
 
@@ -109,8 +109,7 @@ export class FrameStreams<Request, Response> {
     const { pathname } = new URL(`${this.baseUrl}/${kind.method.parent.typeName}/${kind.method.name}`);
     const protocol = { "content-type": contentTypeStreamProto, "connect-protocol-version": "1" };
     const request = connection.request(pathname, { ...headers, ...kind.headers, ...protocol });
-    request.on("response", this.onHeaders);
-    const stream = new FrameStream(kind, connection, request, headers.authorization, (hasFailed) => {
+    const stream = new FrameStream(kind, connection, request, headers.authorization, this.onHeaders, (hasFailed) => {
       this.streams.delete(stream);
       if (hasFailed) this.passedBytes = smallCallBytes; // The proxy may have a new limit.
       if (hasFailed && this.proven?.connection === connection) this.proven = undefined;
@@ -156,6 +155,7 @@ class FrameStream<Request, Response> {
   private pending: Pending<Request, Response> | undefined;
   /** Until the pending frame times out, or until the idle stream is ended. */
   private secondsLeft = idleSeconds;
+  private responseHeaders: Record<string, unknown> = {};
   private unread: Buffer[] = [];
   private unreadBytes = 0;
   /** How many unread bytes the next step of parsing needs. */
@@ -166,10 +166,12 @@ class FrameStream<Request, Response> {
     readonly connection: Http2Connection,
     private readonly stream: ClientHttp2Stream,
     readonly authorization: string | undefined,
+    private readonly onHeaders: (headers: Record<string, unknown>) => void,
     /** Called when the stream takes no more frames. `hasFailed` means that a frame got no response. */
     private readonly onEnd: (hasFailed: boolean) => void,
   ) {
     stream.on("response", (head) => {
+      this.responseHeaders = head;
       if (head[":status"] === 404) this.fail(missingMethod);
       else if (head[":status"] !== 200 || head["content-type"] !== contentTypeStreamProto)
         this.fail(
@@ -243,6 +245,7 @@ class FrameStream<Request, Response> {
     const response = this.pending && this.kind.read(bytes, prefixBytes, end, this.pending.request);
     if (response === undefined) return;
     this.takePending()?.resolve(response);
+    this.onHeaders(this.responseHeaders);
     this.secondsLeft = idleSeconds;
     if (this.kind.isLast(response) || !this.connection.isOpen) this.end();
   }

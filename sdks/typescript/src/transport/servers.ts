@@ -31,7 +31,7 @@ export type OpenServer = (
   listener: {
     /** To be called when the server does not respond, which may be after all calls have given up. */
     onSilence(error: unknown): void;
-    /** To be called with the response headers of each stream of frames, and of each frame of calls. */
+    /** To be called with the response headers of each frame of calls, and of each frame on a stream. */
     onHeaders(headers: Record<string, unknown>): void;
   },
 ) => Server;
