@@ -37,6 +37,8 @@ export interface ClientOptions extends RetryOptions {
   coder?: Coder | undefined;
   /** @internal True for the client of `validateOnly`, whose responses are empty. */
   isDryRun?: boolean;
+  /** @internal Fires when the client is closed whose connection this one borrows. */
+  lenderLife?: AbortSignal;
   /** Called when the client is closed, so that the transport can close its connections. */
   onClose?: () => void;
 }

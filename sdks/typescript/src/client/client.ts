@@ -22,6 +22,7 @@ import type { Connecting } from "../transport/node-transport.js";
 import { validating } from "../transport/validate-only.js";
 import { Access, Batches, Budgets } from "./call-groups.js";
 import { ClientBase } from "./client-base.gen.js";
+import type { ClientOptions } from "./client-options.js";
 import { JobWaiters, resultAtTimeout, resultOf } from "./finished.js";
 import { Schedules } from "./schedules.js";
 import { Search } from "./search.js";
@@ -36,9 +37,6 @@ export interface RestoreOptions {
 
 /** `jobs` reads this many jobs per request, because each can take 768 KiB with its payload, result and checkpoint. */
 const jobsPerCall = 100;
-
-/** Options for a client that borrows another client's connection. */
-const derived = { node: undefined, onClose: undefined };
 
 /**
  * A client for the Corvo API. Create one with `connect` and share it across your application.
@@ -70,12 +68,7 @@ export class CorvoClient extends ClientBase {
    * Reads work as usual.
    */
   validateOnly(): CorvoClient {
-    return new CorvoClient({
-      ...this.options,
-      transport: validating(this.options.transport),
-      isDryRun: true,
-      ...derived,
-    });
+    return this.borrower({ transport: validating(this.options.transport), isDryRun: true });
   }
 
   /**
@@ -85,11 +78,12 @@ export class CorvoClient extends ClientBase {
    * A node that has not caught up after 5 seconds rejects the read with the reason `BEHIND`, and the client retries it.
    */
   atLeast(minIndex: number): CorvoClient {
-    return new CorvoClient({
-      ...this.options,
-      transport: withMinIndex(this.options.transport, BigInt(minIndex)),
-      ...derived,
-    });
+    return this.borrower({ transport: withMinIndex(this.options.transport, BigInt(minIndex)) });
+  }
+
+  /** Returns a client that uses this one's connection, and is closed with it. */
+  private borrower(options: ClientOptions): CorvoClient {
+    return new CorvoClient({ ...this.options, ...options, node: undefined, onClose: undefined, lenderLife: this.life });
   }
 
   /**
@@ -186,7 +180,7 @@ export class CorvoClient extends ClientBase {
     options: { signal?: AbortSignal } = {},
   ): Promise<JobInfo<Result>> {
     checkOptions("finished", options, { signal: true });
-    this.waiters ??= new JobWaiters(this.caller, this.life.signal);
+    this.waiters ??= new JobWaiters(this.caller, this.life);
     const job = await this.waiters.finished(checkedText(id, "jobId"), options.signal);
     await this.coder?.decodeValues(job);
     return job as JobInfo<Result>;
@@ -359,12 +353,12 @@ export class CorvoClient extends ClientBase {
     open: (signal: AbortSignal) => AsyncIterable<Message>,
     { signal, isEndless, tries = Infinity }: { signal?: AbortSignal; isEndless?: boolean; tries?: number },
   ): AsyncGenerator<Message, void, undefined> {
-    for (let failures = 0; !signal?.aborted && !this.life.signal.aborted;) {
+    for (let failures = 0; !signal?.aborted && !this.life.aborted;) {
       // The stream ends when the caller's signal fires or the client is closed.
       const stream = new AbortController();
       const end = (): void => stream.abort();
       signal?.addEventListener("abort", end);
-      this.life.signal.addEventListener("abort", end);
+      this.life.addEventListener("abort", end);
       try {
         for await (const message of open(stream.signal)) {
           failures = 0;
@@ -378,9 +372,9 @@ export class CorvoClient extends ClientBase {
       } finally {
         end(); // The caller may have left its loop.
         signal?.removeEventListener("abort", end);
-        this.life.signal.removeEventListener("abort", end);
+        this.life.removeEventListener("abort", end);
       }
-      await pause(jitteredMs(failures++, this.backoff), signal, this.life.signal);
+      await pause(jitteredMs(failures++, this.backoff), signal, this.life);
     }
   }
 }

@@ -26,6 +26,7 @@ const clientOptionNames: OptionNames<ClientOptions> = {
   node: true,
   coder: true,
   isDryRun: true,
+  lenderLife: true,
   onClose: true,
 };
 
@@ -47,8 +48,9 @@ export class Connection {
   };
   readonly backoff: Backoff;
   protected readonly requestTimeoutMs: number;
+  private readonly closing = new AbortController();
   /** Aborted when the client is closed. */
-  protected readonly life = new AbortController();
+  protected readonly life: AbortSignal;
   /** Lets parts of the client, such as `schedules`, send requests with the same retry policy. */
   protected readonly caller: Caller = {
     stub: <Service extends DescService>(service: Service) => {
@@ -79,7 +81,8 @@ export class Connection {
   constructor(protected readonly options: ClientOptions) {
     checkOptions("CorvoClient", options, clientOptionNames);
     checkOptions("backoff", options.backoff, { baseMs: true, capMs: true });
-    const { transport } = options;
+    const { transport, lenderLife } = options;
+    this.life = lenderLife ? AbortSignal.any([this.closing.signal, lenderLife]) : this.closing.signal;
     const { stub } = this.caller;
     this.coder = this.caller.coder = options.coder;
     this.rpc = {
@@ -101,7 +104,7 @@ export class Connection {
     if (!(this.tries >= 1)) throw new RangeError(`Invalid tries ${this.tries}: use 1 or more.`);
     this.routes = options.node?.routes ?? { transport };
     const { tries, backoff, onRetry } = this;
-    this.enqueuer = options.node?.openEnqueuer({ tries, backoff, onRetry, closed: this.life.signal });
+    this.enqueuer = options.node?.openEnqueuer({ tries, backoff, onRetry, closed: this.life });
   }
 
   /**
@@ -109,13 +112,13 @@ export class Connection {
    * first.
    */
   readonly close = (): void => {
-    this.life.abort(new Error("the client was closed"));
+    this.closing.abort(new Error("the client was closed"));
     this.options.onClose?.();
   };
 
   /** @internal A worker stops when its client is closed. */
   get closed(): boolean {
-    return this.life.signal.aborted;
+    return this.life.aborted;
   }
 
   /** Closes the client at the end of an `await using` block. */
@@ -132,13 +135,13 @@ export class Connection {
     { signal, requestTimeoutMs }: CallOptions,
     call: (options: WireOptions & { timeoutMs: number }) => Promise<T>,
   ): Promise<T> {
-    if (this.life.signal.aborted) return Promise.reject(cancelled(this.life.signal.reason));
+    if (this.life.aborted) return Promise.reject(cancelled(this.life.reason));
     const policy = {
       timeoutMs: this.limitMs(requestTimeoutMs),
       tries: this.tries,
       backoff: this.backoff,
       signal,
-      closed: this.life.signal,
+      closed: this.life,
     };
     if (!this.mayWarn) return repeat(call, policy);
     return repeat(call, { ...policy, onRetry: this.onRetry }).finally(() => (this.mayWarn = false));

@@ -54,3 +54,12 @@ test("atLeast: every read asks for the index, writes do not, and an index of its
     undefined,
   ]);
 });
+
+test("a client of atLeast or validateOnly is closed with the one whose connection it borrows, but does not close it", async () => {
+  const client = new CorvoClient({ transport: recorder().transport });
+  const borrower = client.atLeast(77).validateOnly();
+  client.atLeast(77).close();
+  await borrower.queues();
+  client.close();
+  await expect(borrower.queues()).rejects.toMatchObject({ reason: "CANCELLED" });
+});
