@@ -38,8 +38,11 @@ function printDecoder(f: GeneratedFile, message: DescMessage, decoded: readonly 
   f.print("}");
 }
 
-/** Returns the expression that takes a field from the reader `r`, in the form that protobuf-es has for it. */
-function valueIn(f: GeneratedFile, field: DescField, decoded: readonly DescMessage[]): Printable {
+/**
+ * Returns the expression that takes a field from the reader `r`, in the form that protobuf-es has for it. The messages in
+ * `decoded` have a decoder of their own.
+ */
+export function valueIn(f: GeneratedFile, field: DescField, decoded: readonly DescMessage[] = []): Printable {
   const value = `r.${field.localName}`;
   const ifPresent = (present: Printable): Printable => [`r.has${capital(field.localName)} ? `, present, " : undefined"];
   const byLibrary = (bytes: string): Printable => [

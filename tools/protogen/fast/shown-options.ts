@@ -1,9 +1,9 @@
 // Prints the functions that create `Job` and `JobSummary`. A field with the name and type of a field of `EnqueueRequest`
 // is filled from the job's stored request, so it needs no other code. The caller provides all other fields.
 
-import { type DescField, type DescFile, type DescMessage, ScalarType } from "@bufbuild/protobuf";
-import type { GeneratedFile, Printable, Schema } from "@bufbuild/protoplugin";
-import { capital, is64, isOptional } from "./names.mjs";
+import type { DescField, DescFile, DescMessage } from "@bufbuild/protobuf";
+import type { GeneratedFile, Schema } from "@bufbuild/protoplugin";
+import { valueIn } from "./decoders.ts";
 
 const shownMessages = ["corvo.v1.Job", "corvo.v1.JobSummary"];
 
@@ -45,11 +45,11 @@ function printFunction(f: GeneratedFile, message: DescMessage, request: DescMess
   f.print("}");
 
   f.print("");
-  f.print("export function new", message.name, "(request: ", reader, ", own: ", message.name, "Fields): ", shape, " {");
+  f.print("export function new", message.name, "(r: ", reader, ", own: ", message.name, "Fields): ", shape, " {");
   f.print("  return {");
   f.print("    $typeName: ", f.string(message.typeName), ",");
   for (const field of message.fields)
-    f.print("    ", field.localName, ": ", own.includes(field) ? `own.${field.localName}` : optionOf(f, field), ",");
+    f.print("    ", field.localName, ": ", own.includes(field) ? `own.${field.localName}` : valueIn(f, field), ",");
   f.print("  };");
   f.print("}");
 }
@@ -59,25 +59,4 @@ function repeatsOption(field: DescField, request: DescMessage): boolean {
   if (option === undefined || derivedFields.has(field.name)) return false;
   const typeOf = ({ proto }: DescField): string => [proto.label, proto.type, proto.typeName].join();
   return typeOf(option) === typeOf(field);
-}
-
-/** Returns the expression that reads an option from `request`, in the form that protobuf-es has for it. */
-function optionOf(f: GeneratedFile, field: DescField): Printable {
-  const plain = `request.${field.localName}`;
-  const ifPresent = (value: Printable): Printable => [
-    `request.has${capital(field.localName)} ? `,
-    value,
-    " : undefined",
-  ];
-  if (field.message !== undefined) {
-    const decode = (bytes: string): Printable => [
-      f.import("fromBinary", "@bufbuild/protobuf"),
-      ["(", f.importSchema(field.message!), `, ${bytes})`],
-    ];
-    if (field.fieldKind === "list") return [`${plain}Bytes.map((bytes) => `, decode("bytes"), ")"];
-    return ifPresent(decode(`${plain}Bytes`));
-  }
-  if (field.fieldKind === "list" && field.listKind === "enum") return `[...${plain}.subarray(0, ${plain}Count)]`;
-  const value = is64(field) ? `BigInt(${plain})` : field.scalar === ScalarType.BYTES ? `${plain}Bytes` : plain;
-  return isOptional(field) ? ifPresent(value) : value;
 }

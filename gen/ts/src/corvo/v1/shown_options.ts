@@ -9,6 +9,7 @@ import type { Job } from "./job_pb.js";
 import type { EnqueueRequestReader } from "./worker_fast.js";
 import { fromBinary } from "@bufbuild/protobuf";
 import { FlowSchema } from "./flow_pb.js";
+import { bigIntOf } from "../fast/runtime.js";
 import { JobBatchSchema } from "./worker_pb.js";
 import type { JobSummary } from "./search_pb.js";
 
@@ -70,7 +71,7 @@ export interface JobFields {
   hiddenFields: Job["hiddenFields"];
 }
 
-export function newJob(request: EnqueueRequestReader, own: JobFields): Job {
+export function newJob(r: EnqueueRequestReader, own: JobFields): Job {
   return {
     $typeName: "corvo.v1.Job",
     id: own.id,
@@ -83,17 +84,17 @@ export function newJob(request: EnqueueRequestReader, own: JobFields): Job {
     retryBackoff: own.retryBackoff,
     retryBaseDelayMs: own.retryBaseDelayMs,
     retryMaxDelayMs: own.retryMaxDelayMs,
-    uniqueKey: request.uniqueKey,
+    uniqueKey: r.uniqueKey,
     workerId: own.workerId,
     hostname: own.hostname,
-    tagsJson: request.tagsJson,
+    tagsJson: r.tagsJson,
     progressJson: own.progressJson,
     checkpointJson: own.checkpointJson,
     resultJson: own.resultJson,
     leaseExpiresAt: own.leaseExpiresAt,
     scheduledAt: own.scheduledAt,
     expireAt: own.expireAt,
-    parentId: request.parentId,
+    parentId: r.parentId,
     createdAt: own.createdAt,
     startedAt: own.startedAt,
     completedAt: own.completedAt,
@@ -109,23 +110,23 @@ export function newJob(request: EnqueueRequestReader, own: JobFields): Job {
     releases: own.releases,
     releaseReason: own.releaseReason,
     chainId: own.chainId,
-    chainStep: request.hasChainStep ? request.chainStep : undefined,
+    chainStep: r.hasChainStep ? r.chainStep : undefined,
     chainConfigJson: own.chainConfigJson,
     waitingFor: own.waitingFor,
-    batchId: request.batchId,
-    scheduleId: request.scheduleId,
+    batchId: r.batchId,
+    scheduleId: r.scheduleId,
     scheduleSlotAt: own.scheduleSlotAt,
-    callbackUrl: request.callbackUrl,
-    creator: request.creator,
+    callbackUrl: r.callbackUrl,
+    creator: r.creator,
     artifacts: own.artifacts,
-    flow: request.hasFlow ? fromBinary(FlowSchema, request.flowBytes) : undefined,
-    timeLimitMs: BigInt(request.timeLimitMs),
+    flow: r.hasFlow ? fromBinary(FlowSchema, r.flowBytes) : undefined,
+    timeLimitMs: bigIntOf(r.timeLimitMs, r.timeLimitMsLo, r.timeLimitMsHi),
     stepCount: own.stepCount,
     parentStep: own.parentStep,
     awaited: own.awaited,
     holds: own.holds,
-    idempotencyKey: request.idempotencyKey,
-    callbackOf: request.hasCallbackOf ? fromBinary(JobBatchSchema, request.callbackOfBytes) : undefined,
+    idempotencyKey: r.idempotencyKey,
+    callbackOf: r.hasCallbackOf ? fromBinary(JobBatchSchema, r.callbackOfBytes) : undefined,
     resultError: own.resultError,
     cancelCause: own.cancelCause,
     ending: own.ending,
@@ -174,7 +175,7 @@ export interface JobSummaryFields {
   hiddenFields: JobSummary["hiddenFields"];
 }
 
-export function newJobSummary(request: EnqueueRequestReader, own: JobSummaryFields): JobSummary {
+export function newJobSummary(r: EnqueueRequestReader, own: JobSummaryFields): JobSummary {
   return {
     $typeName: "corvo.v1.JobSummary",
     id: own.id,
@@ -184,13 +185,13 @@ export function newJobSummary(request: EnqueueRequestReader, own: JobSummaryFiel
     priority: own.priority,
     attempt: own.attempt,
     maxRetries: own.maxRetries,
-    uniqueKey: request.uniqueKey,
-    batchId: request.batchId,
+    uniqueKey: r.uniqueKey,
+    batchId: r.batchId,
     workerId: own.workerId,
-    tagsJson: request.tagsJson,
-    parentId: request.parentId,
+    tagsJson: r.tagsJson,
+    parentId: r.parentId,
     chainId: own.chainId,
-    chainStep: request.hasChainStep ? request.chainStep : undefined,
+    chainStep: r.hasChainStep ? r.chainStep : undefined,
     scheduledAt: own.scheduledAt,
     createdAt: own.createdAt,
     startedAt: own.startedAt,
@@ -204,7 +205,7 @@ export function newJobSummary(request: EnqueueRequestReader, own: JobSummaryFiel
     costUsd: own.costUsd,
     why: own.why,
     agent: own.agent,
-    flow: request.hasFlow ? fromBinary(FlowSchema, request.flowBytes) : undefined,
+    flow: r.hasFlow ? fromBinary(FlowSchema, r.flowBytes) : undefined,
     holds: own.holds,
     awaited: own.awaited,
     undoCount: own.undoCount,
