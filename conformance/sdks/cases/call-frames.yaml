@@ -15,6 +15,18 @@
       gives: { outcomes: [{ $times: 20, id: $waiting.id, payload: 1 }, { $times: 20, id: $done.id, result: 1 }] }
     - { counted: {}, gives: { callFrames: 1..20, reads: 40 } }
 
+- name: reads in a frame hide a job's data from a key of the role on-call
+  tags: [sdk]
+  steps:
+    - { make: { queue: =q, is: completed }, as: done }
+    - { key: { role: on-call }, as: key }
+    - connect: { client: app, apiKey: $key }
+    - net: { delayMs: 100 }
+    - count:
+    - jobEach: { client: app, jobs: [{ $times: 20, id: $done.id }] }
+      gives: { outcomes: [{ $times: 20, id: $done.id, state: completed, result: null }] }
+    - { counted: {}, gives: { callFrames: 1..10, reads: 20 } }
+
 - name: a read in a frame sees every earlier write of its caller
   tags: [sdk]
   steps:
@@ -110,6 +122,7 @@
     - { role: readonly, do: are denied, status: null, error: &denied { reason: FORBIDDEN, outcomeUnknown: false }, left: 20 }
     - { role: worker, do: are denied, status: null, error: *denied, left: 20 }
     - { role: app, do: succeed, status: cancelled, error: null, left: 0 }
+    - { role: on-call, do: succeed, status: cancelled, error: null, left: 0 }
     - { role: operator, do: succeed, status: cancelled, error: null, left: 0 }
     - { role: admin, do: succeed, status: cancelled, error: null, left: 0 }
   steps:
@@ -129,6 +142,7 @@
     - { enqueueMany: { jobs: [{ $times: 5, queue: =q, payload: 1 }] }, as: five }
     - connect: { client: app, tries: 1 }
     - net: { delayMs: 100 }
+    - count:
     - cancelEach:
         client: app
         jobs: [$five.jobs.0, $five.jobs.1, $five.jobs.2, { id: $done.id }, { id: job_18000000000000000000000001 }, $five.jobs.3, $five.jobs.4]
@@ -138,17 +152,21 @@
           - { error: { reason: WRONG_STATE, outcomeUnknown: false } }
           - { error: { reason: NOT_FOUND, code: not_found } }
           - { $times: 2, status: cancelled }
+    - { counted: {}, gives: { callFrames: 1..7 } }
 
 # The slow reads wait for a log index that the server does not reach.
 - name: a read in a frame does not wait for a slow one
   tags: [sdk]
   steps:
     - { enqueue: { queue: =q, payload: 1 }, as: job }
+    - net: { delayMs: 100 }
+    - count:
     - jobEach:
         jobs:
           - { $times: 3, id: $job.id, minIndex: 99000, requestTimeoutMs: 3000 }
           - { $times: 10, id: $job.id, requestTimeoutMs: 2500 }
       gives: { outcomes: [{ $times: 3, error: { reason: TIMEOUT } }, { $times: 10, payload: 1 }] }
+    - { counted: {}, gives: { callFrames: 1..13 } }
 
 - name: each cancellation succeeds when the response to its frame is lost
   tags: [sdk]

@@ -1,4 +1,6 @@
-// How frames of calls fail. conformance/sdks/cases/call-frames.yaml tests them against a real server.
+// How frames of calls fail, and how they wake their callers. conformance/sdks/cases/call-frames.yaml tests them against
+// a real server.
+import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
 import { createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
@@ -54,4 +56,27 @@ test("calls whose tokens come from a function never share a request", async () =
   const { paths, cancelThree } = await denying(undefined, { bearerToken: () => "token" });
   expect(await cancelThree()).toEqual(denied);
   expect(paths).toEqual(Array(3).fill("CancelJob"));
+});
+
+test("a frame wakes 16 callers in each turn of the event loop, each in its own context", async () => {
+  const { client } = await denying(({ rpc }) =>
+    rpc(callsMethod, ({ calls }) => ({ results: calls.map(() => ({ error: { code: "not_found" } })) })),
+  );
+  const context = new AsyncLocalStorage<number>();
+  const wokenByTurn = new Set<number>();
+  let woken = 0;
+  function watch(): void {
+    if (woken === 40) return;
+    wokenByTurn.add(woken);
+    setImmediate(watch);
+  }
+  watch();
+  async function caller(): Promise<number | undefined> {
+    await client.cancel("job").catch(() => {});
+    woken++;
+    return context.getStore();
+  }
+  const numbers = [...Array(40).keys()];
+  expect(await Promise.all(numbers.map((n) => context.run(n, caller)))).toEqual(numbers);
+  expect([...wokenByTurn]).toEqual([0, 16, 32]);
 });
