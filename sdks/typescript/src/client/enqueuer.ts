@@ -1,12 +1,12 @@
 // Sends single enqueues in frames. A job goes out in the same turn of the event loop if few frames are in flight, and
 // otherwise together with the jobs that arrive until one is answered. Each caller keeps its own result, error, time limit
 // and signal.
-import { nextTick } from "node:process";
-import { setImmediate } from "node:timers"; // a test may have replaced the global one
+
 import { EnqueueOutcome, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Enqueued } from "../core/enqueued.js";
 import { CorvoError, cancelled, unknownOutcome } from "../core/errors.js";
 import { InFlight } from "../core/in-flight.js";
+import { nextTick, setImmediate } from "../core/real-timers.js";
 import { jitteredMs, pause, type RetryPolicy } from "../core/retry.js";
 import { enqueuedAs, textLengthOf } from "../jobs/requests.js";
 import { errorOf, Frame, type FrameResponse, type FrameRoutes } from "../transport/frames.js";

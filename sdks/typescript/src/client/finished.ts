@@ -86,7 +86,7 @@ class Group {
 
   /** Callers that arrive together go into the same call. */
   private update(): void {
-    if (!this.isOutdated) queueMicrotask(() => void this.send());
+    if (!this.isOutdated) void Promise.resolve().then(() => this.send());
     this.isOutdated = true;
   }
 

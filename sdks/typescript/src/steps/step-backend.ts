@@ -1,6 +1,6 @@
 // The requests for steps and output that all jobs of a worker share. They are retried through outages for as long as
 // the worker runs, because lease timers are paused while the server is down.
-import { setTimeout } from "node:timers";
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type CallOptions, type Client, createClient } from "@connectrpc/connect";
 import { type OutputChunkSchema, OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
@@ -15,6 +15,7 @@ import type { CorvoClient } from "../client/client.js";
 import { CorvoError, isAboutContent, isLeaseLost, toCorvoError } from "../core/errors.js";
 import { isUnencodable } from "../core/foreign-errors.js";
 import { outsideOfJobs } from "../core/job-scope.js";
+import { setTimeout } from "../core/real-timers.js";
 import { jitteredMs, pause } from "../core/retry.js";
 import { Batcher } from "../transport/batcher.js";
 import { errorOf } from "../transport/frames.js";

@@ -1,9 +1,9 @@
 // One run of a handler that uses steps. It has the loop that conformance/sdks/STEPS.md describes for every SDK: branches
 // take turns until none can move, then one update tells the server what has happened and asks what to run.
-import { nextTick } from "node:process";
-import { clearTimeout, setTimeout } from "node:timers";
+
 import { StepAction, StepKind, type StepRecord, type StepUpdateResult } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type CorvoError, toCorvoError } from "../core/errors.js";
+import { clearTimeout, nextTick, setTimeout } from "../core/real-timers.js";
 import { describe } from "../jobs/failure.js";
 import { encodeReports } from "../jobs/limit-reports.js";
 import type { Verdict } from "../jobs/outcome.js";
@@ -175,7 +175,7 @@ export class Execution {
   private wake(): void {
     const { onWake } = this;
     this.onWake = undefined;
-    if (onWake) queueMicrotask(() => nextTick(onWake));
+    if (onWake) void Promise.resolve().then(() => nextTick(onWake));
   }
 
   // What the branches do.

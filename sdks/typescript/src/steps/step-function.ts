@@ -1,12 +1,12 @@
 // Runs the function of one step, and describes how it has ended. The server decides whether a failure is final.
 import { AsyncResource } from "node:async_hooks";
-import { clearTimeout, setTimeout } from "node:timers";
 import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
 import { mayEncodeLater } from "../core/coder.js";
 import { CorvoError } from "../core/errors.js";
 import { scopes } from "../core/job-scope.js";
 import { jsonText } from "../core/json.js";
 import { checkOptions } from "../core/option-names.js";
+import { clearTimeout, setTimeout } from "../core/real-timers.js";
 import { parseJson } from "../gen/conversions.js";
 import { type Usage, usageNames, usageReport } from "../jobs/agent.js";
 import { describe } from "../jobs/failure.js";

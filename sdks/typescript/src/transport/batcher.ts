@@ -1,8 +1,9 @@
 // Merges the updates of many jobs into few requests, like a database's group commit. An update is sent in the next turn
 // of the event loop if fewer than two requests are in flight, and otherwise with the next request.
-import { setImmediate } from "node:timers";
+
 import { type CorvoError, isAboutContent } from "../core/errors.js";
 import { outsideOfJobs } from "../core/job-scope.js";
+import { setImmediate } from "../core/real-timers.js";
 
 const requestsInFlightMax = 2;
 /** This is half of the server's limit, so that a busy worker prepares one request while the server executes another. */

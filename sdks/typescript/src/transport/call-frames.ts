@@ -1,7 +1,7 @@
 // Sends the short calls to one server in frames, like a database's group commit. It sits below the retries and the choice
 // of a server, so each call keeps its own tries, time limit and error. Whatever a frame cannot carry goes alone, as an
 // ordinary request.
-import { clearTimeout, setImmediate, setTimeout } from "node:timers";
+
 import { type DescMethodUnary, getOption } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import type { Transport } from "@connectrpc/connect";
@@ -10,6 +10,7 @@ import { responseDecoders } from "@corvo/gen/corvo/v1/short_messages.js";
 import { toCorvoError } from "../core/errors.js";
 import { foreignStatus } from "../core/foreign-errors.js";
 import { outsideOfJobs } from "../core/job-scope.js";
+import { clearTimeout, nextTick, setImmediate, setTimeout } from "../core/real-timers.js";
 import { timerMsMax } from "../core/retry.js";
 import { type CallsRequest, callsMethod, newCallFrame, type Result } from "./call-frame-codec.js";
 import { type FrameStreams, missingMethod } from "./frame-streams.js";
@@ -151,7 +152,7 @@ class Lane {
   private schedule(): void {
     if (this.isScheduled) return;
     this.isScheduled = true;
-    outsideOfJobs(() => process.nextTick(this.sendIfDue));
+    outsideOfJobs(() => nextTick(this.sendIfDue));
   }
 
   private readonly sendIfDue = (): void => {

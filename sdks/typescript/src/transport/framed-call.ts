@@ -1,6 +1,6 @@
 // One try of a short call. It ends as a unary request would: with its response, with a `ConnectError` from the server, or
 // when its caller gives up.
-import { clearTimeout, setTimeout } from "node:timers";
+
 import {
   create,
   type DescMessage,
@@ -13,6 +13,7 @@ import {
 import { Code, ConnectError, type Transport, type UnaryResponse } from "@connectrpc/connect";
 import { codeFromString } from "@connectrpc/connect/protocol-connect";
 import { ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { clearTimeout, setTimeout } from "../core/real-timers.js";
 import { timerMsMax } from "../core/retry.js";
 import type { Result, SentCall } from "./call-frame-codec.js";
 import { unavailable } from "./sockets.js";

@@ -9,6 +9,7 @@ import {
 } from "node:http2";
 import type { Socket } from "node:net";
 import type { ConnectError } from "@connectrpc/connect";
+import { clearInterval, nextTick, setInterval } from "../core/real-timers.js";
 import { unavailable } from "./sockets.js";
 
 /** A silent connection is closed after 11 s, so that a worker is back at work within 15 s. */
@@ -25,6 +26,8 @@ const maxSessionMemory = 2 ** 32 - 1;
 const streamWindowBytes = 1024 * 1024;
 
 export class Http2Connection {
+  /** Tests shorten this. */
+  static secondMs = 1000;
   /** Resolves with true when the server has sent its settings, and with false if it does not speak HTTP/2. */
   readonly handshake: Promise<boolean>;
   /** True when a call has succeeded, which shows that a server is behind whatever proxy this connection leads to. */
@@ -50,8 +53,8 @@ export class Http2Connection {
     this.session = session;
     socket.unref();
     // Seconds are counted by a timer, so that a blocked event loop is not taken for a silent server.
-    const timer = setInterval(() => this.tick(), 1000).unref();
-    session.on("goaway", () => queueMicrotask(() => this.callTickers()));
+    const timer = setInterval(() => this.tick(), Http2Connection.secondMs).unref();
+    session.on("goaway", () => void Promise.resolve().then(() => this.callTickers()));
     session.on("close", () => clearInterval(timer));
     // The handshake has as long as a PING.
     this.silentSeconds = pingAfterSeconds;
@@ -134,7 +137,7 @@ function failWhenCut(stream: ClientHttp2Stream): void {
     if (chunk === null) isComplete ||= !stream.closed && !stream.destroyed;
     if (chunk !== null || isComplete) return push.call(stream, chunk);
     // Node still uses the stream.
-    process.nextTick(() => stream.destroy(unavailable("the response was cut off")));
+    nextTick(() => stream.destroy(unavailable("the response was cut off")));
     return false;
   };
 }

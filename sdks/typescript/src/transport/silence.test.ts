@@ -6,6 +6,7 @@ import { CuttingProxy } from "../testing/cutting-proxy.js";
 import { during, gate } from "../testing/events.js";
 import { type FakeServer, listen, never } from "../testing/fake-server.js";
 import { leased, serving } from "../testing/fake-worker.js";
+import { Http2Connection } from "./http2-connection.js";
 
 /** Starts a server behind a proxy. Its jobs get its name as their ID. */
 async function node(name: string, methods: FakeServer["worker"] = {}, frame?: FakeServer["frame"]) {
@@ -29,9 +30,7 @@ function clientOf(...nodes: CuttingProxy[]) {
 
 /** Lets the seconds of the PING timer pass a hundred times as fast. */
 function hurryPings(): void {
-  const { setInterval } = globalThis;
-  const hurried = (run: () => void, ms: number) => setInterval(run, ms === 1000 ? 10 : ms);
-  const spy = vi.spyOn(globalThis, "setInterval").mockImplementation(hurried as typeof setInterval);
+  const spy = vi.spyOn(Http2Connection, "secondMs", "get").mockReturnValue(10);
   onTestFinished(() => spy.mockRestore());
 }
 

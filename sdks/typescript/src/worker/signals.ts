@@ -1,8 +1,7 @@
 // SIGTERM and SIGINT for all workers of the process. A listener replaces Node's default reaction, which is to exit. So
 // after the workers have drained, this module removes its listener and restores that reaction.
 import { constants } from "node:os";
-// Not the global ones, which a test may have replaced by fake timers.
-import { clearTimeout, setTimeout } from "node:timers";
+import { clearTimeout, setTimeout } from "../core/real-timers.js";
 
 const names = ["SIGTERM", "SIGINT"] as const;
 type Name = NodeJS.Signals;

@@ -2,12 +2,13 @@
 // a long poll waits for the next job, and acknowledgements travel beside it. At most one frame with acknowledgements and
 // one with a fetch are in flight.
 // Not the global timers, which a test may have replaced by fake ones: the worker would stand still.
-import { clearTimeout, setImmediate, setTimeout } from "node:timers";
+
 import type { AckBatchItemInit } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type CorvoError, cancelled, toCorvoError } from "../core/errors.js";
 import { foreignStatus } from "../core/foreign-errors.js";
 import { InFlight } from "../core/in-flight.js";
+import { clearTimeout, setImmediate, setTimeout } from "../core/real-timers.js";
 import { jitteredMs, pause } from "../core/retry.js";
 import type { AckFields } from "../jobs/agent.js";
 import { encodeReports } from "../jobs/limit-reports.js";
