@@ -70,6 +70,8 @@ describe("the role on-call", () => {
   ])("may not post to %s with %j", async (path, body) => {
     const { status, json } = await onCall.post(path.replace("JOB", dead), JSON.stringify(body).replace("JOB", dead));
     expect([status, json.error]).toEqual([403, expect.stringContaining("data:read is needed")]);
+    // That role reads data, but may make none of these changes.
+    if (!/count|search/.test(path)) expect(json.error).not.toContain("readonly");
   });
 
   it.each(["jobs/JOB/output?follow=false", "admin/backup", "search/fulltext?q=classified"])(

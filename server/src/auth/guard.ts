@@ -16,7 +16,7 @@ import { bulkProgressRoute, eventsRoute, type HttpAccess, httpAccess } from "./h
 import { isJobToken, JobTokens } from "./job-tokens.js";
 import { Directory, generatedKeyPattern, unauthenticated } from "./key-directory.js";
 import { WatchedCalls } from "./open-calls.js";
-import { denied, lacksPermission, neededBy } from "./permissions.js";
+import { alongWith, denied, lacksPermission, neededBy } from "./permissions.js";
 import { defaultNamespace, type Identity, limitNames, Principal, principalOf } from "./principal.js";
 import { PrincipalCache } from "./principal-cache.js";
 import type { ProtectedMode } from "./protected-mode.js";
@@ -289,7 +289,7 @@ export class Guard {
   denyPart(call: Call, access: HttpAccess): RpcError {
     const header = (name: string) => call.header(name);
     const principal = principalOf(call)!;
-    const refusal = lacksPermission(neededBy(principal.identity, access));
+    const refusal = lacksPermission(alongWith(neededBy(principal.identity, access), this.ruleOf(call)));
     return this.deny(principal, refusal, { header, peer: call.peer, access, call });
   }
 

@@ -39,7 +39,12 @@ export function denied(principal: Principal, access: HttpAccess): RpcError | und
 
 /** Returns the permission to name to a caller: `data:read` if the rule needs it and the caller lacks it, or else its own. */
 export function neededBy(identity: Identity, access: HttpAccess): HttpAccess {
-  return access.needsData && !identity.readsData ? dataAccess : access;
+  return access.needsData && !identity.readsData ? alongWith(dataAccess, access) : access;
+}
+
+/** Returns a permission with only those of its roles that also have another one, so that an error suggests no role in vain. */
+export function alongWith(needed: HttpAccess, other: HttpAccess | undefined): HttpAccess {
+  return { ...needed, roles: needed.roles.filter((role) => other?.roles.includes(role) ?? true) };
 }
 
 /**

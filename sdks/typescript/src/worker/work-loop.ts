@@ -1,7 +1,6 @@
 // The loop in which a worker acknowledges and fetches. While jobs are available, one frame does both. When there are none,
 // a long poll waits for the next job, and acknowledgements travel beside it. At most one frame with acknowledgements and
 // one with a fetch are in flight.
-// Not the global timers, which a test may have replaced by fake ones: the worker would stand still.
 
 import type { AckBatchItemInit } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
