@@ -24,7 +24,6 @@ export const readMessages = [
   "corvo.internal.v1.OutputTail",
   "corvo.internal.v1.SqsDelivery",
   "corvo.internal.v1.SqsReceiptsCommand",
-  "corvo.internal.v1.SqsSettings",
   "corvo.internal.v1.StepFacts",
   "corvo.internal.v1.StoredUndo",
   "corvo.internal.v1.WebhookDeliveryText",

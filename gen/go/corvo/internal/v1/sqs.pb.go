@@ -678,11 +678,11 @@ var File_corvo_internal_v1_sqs_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_sqs_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/sqs.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x89\x01\n" +
+	"\x1bcorvo/internal/v1/sqs.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x81\x01\n" +
 	"\vSqsSettings\x12\x1a\n" +
 	"\bdocument\x18\x01 \x01(\tR\bdocument\x12*\n" +
 	"\x11dead_letter_queue\x18\x02 \x01(\tR\x0fdeadLetterQueue\x12*\n" +
-	"\x11max_receive_count\x18\x03 \x01(\rR\x0fmaxReceiveCount:\x06\x9a\xb5\x18\x02\b\x01\"\x9a\x01\n" +
+	"\x11max_receive_count\x18\x03 \x01(\rR\x0fmaxReceiveCount\"\x9a\x01\n" +
 	"\x12PutSqsQueueCommand\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x18\n" +
 	"\acreates\x18\x02 \x01(\bR\acreates\x12\x18\n" +

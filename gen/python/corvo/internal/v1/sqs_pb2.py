@@ -18,7 +18,7 @@ _sym_db = _symbol_database.Default()
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1b\x63orvo/internal/v1/sqs.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\x89\x01\n\x0bSqsSettings\x12\x1a\n\x08\x64ocument\x18\x01 \x01(\tR\x08\x64ocument\x12*\n\x11\x64\x65\x61\x64_letter_queue\x18\x02 \x01(\tR\x0f\x64\x65\x61\x64LetterQueue\x12*\n\x11max_receive_count\x18\x03 \x01(\rR\x0fmaxReceiveCount:\x06\x9a\xb5\x18\x02\x08\x01\"\x9a\x01\n\x12PutSqsQueueCommand\x12\x14\n\x05queue\x18\x01 \x01(\tR\x05queue\x12\x18\n\x07\x63reates\x18\x02 \x01(\x08R\x07\x63reates\x12\x18\n\x07version\x18\x03 \x01(\x01R\x07version\x12:\n\x08settings\x18\x04 \x01(\x0b\x32\x1e.corvo.internal.v1.SqsSettingsR\x08settings\"m\n\x12SqsReceiptsCommand\x12\x14\n\x05queue\x18\x01 \x01(\tR\x05queue\x12\x39\n\x08receipts\x18\x02 \x03(\x0b\x32\x1d.corvo.internal.v1.SqsReceiptR\x08receipts:\x06\x9a\xb5\x18\x02\x08\x01\"\x8c\x01\n\nSqsReceipt\x12\x15\n\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x14\n\x05\x66\x65nce\x18\x02 \x01(\x04R\x05\x66\x65nce\x12\x32\n\x12visibility_timeout\x18\x03 \x01(\rH\x00R\x11visibilityTimeout\x88\x01\x01:\x06\x9a\xb5\x18\x02\x08\x01\x42\x15\n\x13_visibility_timeout\"U\n\x11SqsReceiptsResult\x12@\n\x08\x66\x61ilures\x18\x01 \x03(\x0b\x32$.corvo.internal.v1.SqsReceiptFailureR\x08\x66\x61ilures\"C\n\x11SqsReceiptFailure\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x18\n\x07refusal\x18\x02 \x01(\tR\x07refusal\",\n\x14PurgeSqsQueueCommand\x12\x14\n\x05queue\x18\x01 \x01(\tR\x05queue\"0\n\x13PurgeSqsQueueResult\x12\x19\n\x08has_more\x18\x01 \x01(\x08R\x07hasMore\"\xbc\x01\n\nSqsMessage\x12\x17\n\x07is_text\x18\x01 \x01(\x08R\x06isText\x12?\n\nattributes\x18\x02 \x03(\x0b\x32\x1f.corvo.internal.v1.SqsAttributeR\nattributes\x12!\n\x0ctrace_header\x18\x03 \x01(\tR\x0btraceHeader\x12)\n\x10\x64\x65\x64uplication_id\x18\x04 \x01(\tR\x0f\x64\x65\x64uplicationId:\x06\x9a\xb5\x18\x02\x08\x01\"T\n\x0cSqsAttribute\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04type\x18\x02 \x01(\tR\x04type\x12\x14\n\x05value\x18\x03 \x01(\x0cR\x05value:\x06\x9a\xb5\x18\x02\x08\x01\"\xb2\x01\n\x0bSqsDelivery\x12\x37\n\x07message\x18\x01 \x01(\x0b\x32\x1d.corvo.internal.v1.SqsMessageR\x07message\x12\x34\n\x11\x66irst_received_ms\x18\x02 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0f\x66irstReceivedMs\x12,\n\x12\x64\x65\x61\x64_letter_source\x18\x03 \x01(\tR\x10\x64\x65\x61\x64LetterSource:\x06\x9a\xb5\x18\x02\x08\x01\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1b\x63orvo/internal/v1/sqs.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\x81\x01\n\x0bSqsSettings\x12\x1a\n\x08\x64ocument\x18\x01 \x01(\tR\x08\x64ocument\x12*\n\x11\x64\x65\x61\x64_letter_queue\x18\x02 \x01(\tR\x0f\x64\x65\x61\x64LetterQueue\x12*\n\x11max_receive_count\x18\x03 \x01(\rR\x0fmaxReceiveCount\"\x9a\x01\n\x12PutSqsQueueCommand\x12\x14\n\x05queue\x18\x01 \x01(\tR\x05queue\x12\x18\n\x07\x63reates\x18\x02 \x01(\x08R\x07\x63reates\x12\x18\n\x07version\x18\x03 \x01(\x01R\x07version\x12:\n\x08settings\x18\x04 \x01(\x0b\x32\x1e.corvo.internal.v1.SqsSettingsR\x08settings\"m\n\x12SqsReceiptsCommand\x12\x14\n\x05queue\x18\x01 \x01(\tR\x05queue\x12\x39\n\x08receipts\x18\x02 \x03(\x0b\x32\x1d.corvo.internal.v1.SqsReceiptR\x08receipts:\x06\x9a\xb5\x18\x02\x08\x01\"\x8c\x01\n\nSqsReceipt\x12\x15\n\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x14\n\x05\x66\x65nce\x18\x02 \x01(\x04R\x05\x66\x65nce\x12\x32\n\x12visibility_timeout\x18\x03 \x01(\rH\x00R\x11visibilityTimeout\x88\x01\x01:\x06\x9a\xb5\x18\x02\x08\x01\x42\x15\n\x13_visibility_timeout\"U\n\x11SqsReceiptsResult\x12@\n\x08\x66\x61ilures\x18\x01 \x03(\x0b\x32$.corvo.internal.v1.SqsReceiptFailureR\x08\x66\x61ilures\"C\n\x11SqsReceiptFailure\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x18\n\x07refusal\x18\x02 \x01(\tR\x07refusal\",\n\x14PurgeSqsQueueCommand\x12\x14\n\x05queue\x18\x01 \x01(\tR\x05queue\"0\n\x13PurgeSqsQueueResult\x12\x19\n\x08has_more\x18\x01 \x01(\x08R\x07hasMore\"\xbc\x01\n\nSqsMessage\x12\x17\n\x07is_text\x18\x01 \x01(\x08R\x06isText\x12?\n\nattributes\x18\x02 \x03(\x0b\x32\x1f.corvo.internal.v1.SqsAttributeR\nattributes\x12!\n\x0ctrace_header\x18\x03 \x01(\tR\x0btraceHeader\x12)\n\x10\x64\x65\x64uplication_id\x18\x04 \x01(\tR\x0f\x64\x65\x64uplicationId:\x06\x9a\xb5\x18\x02\x08\x01\"T\n\x0cSqsAttribute\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04type\x18\x02 \x01(\tR\x04type\x12\x14\n\x05value\x18\x03 \x01(\x0cR\x05value:\x06\x9a\xb5\x18\x02\x08\x01\"\xb2\x01\n\x0bSqsDelivery\x12\x37\n\x07message\x18\x01 \x01(\x0b\x32\x1d.corvo.internal.v1.SqsMessageR\x07message\x12\x34\n\x11\x66irst_received_ms\x18\x02 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0f\x66irstReceivedMs\x12,\n\x12\x64\x65\x61\x64_letter_source\x18\x03 \x01(\tR\x10\x64\x65\x61\x64LetterSource:\x06\x9a\xb5\x18\x02\x08\x01\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -26,8 +26,6 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'corvo.internal.v1.sqs_pb2',
 if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['DESCRIPTOR']._options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1'
-  _globals['_SQSSETTINGS']._options = None
-  _globals['_SQSSETTINGS']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_SQSRECEIPTSCOMMAND']._options = None
   _globals['_SQSRECEIPTSCOMMAND']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_SQSRECEIPT']._options = None
@@ -41,25 +39,25 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_SQSDELIVERY']._options = None
   _globals['_SQSDELIVERY']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_SQSSETTINGS']._serialized_start=83
-  _globals['_SQSSETTINGS']._serialized_end=220
-  _globals['_PUTSQSQUEUECOMMAND']._serialized_start=223
-  _globals['_PUTSQSQUEUECOMMAND']._serialized_end=377
-  _globals['_SQSRECEIPTSCOMMAND']._serialized_start=379
-  _globals['_SQSRECEIPTSCOMMAND']._serialized_end=488
-  _globals['_SQSRECEIPT']._serialized_start=491
-  _globals['_SQSRECEIPT']._serialized_end=631
-  _globals['_SQSRECEIPTSRESULT']._serialized_start=633
-  _globals['_SQSRECEIPTSRESULT']._serialized_end=718
-  _globals['_SQSRECEIPTFAILURE']._serialized_start=720
-  _globals['_SQSRECEIPTFAILURE']._serialized_end=787
-  _globals['_PURGESQSQUEUECOMMAND']._serialized_start=789
-  _globals['_PURGESQSQUEUECOMMAND']._serialized_end=833
-  _globals['_PURGESQSQUEUERESULT']._serialized_start=835
-  _globals['_PURGESQSQUEUERESULT']._serialized_end=883
-  _globals['_SQSMESSAGE']._serialized_start=886
-  _globals['_SQSMESSAGE']._serialized_end=1074
-  _globals['_SQSATTRIBUTE']._serialized_start=1076
-  _globals['_SQSATTRIBUTE']._serialized_end=1160
-  _globals['_SQSDELIVERY']._serialized_start=1163
-  _globals['_SQSDELIVERY']._serialized_end=1341
+  _globals['_SQSSETTINGS']._serialized_end=212
+  _globals['_PUTSQSQUEUECOMMAND']._serialized_start=215
+  _globals['_PUTSQSQUEUECOMMAND']._serialized_end=369
+  _globals['_SQSRECEIPTSCOMMAND']._serialized_start=371
+  _globals['_SQSRECEIPTSCOMMAND']._serialized_end=480
+  _globals['_SQSRECEIPT']._serialized_start=483
+  _globals['_SQSRECEIPT']._serialized_end=623
+  _globals['_SQSRECEIPTSRESULT']._serialized_start=625
+  _globals['_SQSRECEIPTSRESULT']._serialized_end=710
+  _globals['_SQSRECEIPTFAILURE']._serialized_start=712
+  _globals['_SQSRECEIPTFAILURE']._serialized_end=779
+  _globals['_PURGESQSQUEUECOMMAND']._serialized_start=781
+  _globals['_PURGESQSQUEUECOMMAND']._serialized_end=825
+  _globals['_PURGESQSQUEUERESULT']._serialized_start=827
+  _globals['_PURGESQSQUEUERESULT']._serialized_end=875
+  _globals['_SQSMESSAGE']._serialized_start=878
+  _globals['_SQSMESSAGE']._serialized_end=1066
+  _globals['_SQSATTRIBUTE']._serialized_start=1068
+  _globals['_SQSATTRIBUTE']._serialized_end=1152
+  _globals['_SQSDELIVERY']._serialized_start=1155
+  _globals['_SQSDELIVERY']._serialized_end=1333
 # @@protoc_insertion_point(module_scope)

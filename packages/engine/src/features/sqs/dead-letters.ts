@@ -11,7 +11,7 @@ import type { Queue } from "../../core/tables/queues.js";
 import { tenantOf } from "../../core/tenant.js";
 import { moveUnfinishedJob } from "../../lifecycle/job-commands.js";
 import { receivedOverSqs } from "../../lifecycle/sqs-leases.js";
-import { readSettings, settingsOf } from "./queues.js";
+import { settingsOf } from "./queues.js";
 
 /** Returns how often a job has been delivered in its present queue. */
 export function receiveCount(s: State, row: number): number {
@@ -21,7 +21,7 @@ export function receiveCount(s: State, row: number): number {
 export function deadLetterCheck(s: State, queue: Queue): LeaseCheck | undefined {
   const settings = settingsOf(s, queue);
   if (!settings?.hasDeadLetterQueue) return undefined;
-  const { deadLetterQueue, maxReceiveCount } = readSettings(settings);
+  const { deadLetterQueue, maxReceiveCount } = settings.load();
   // Whoever set the policy could use both queues, so the consumer's queue scope need not include the target.
   const target = findQueueNamed(s, tenantOf(queue.namespace), deadLetterQueue);
   if (target === undefined) return undefined;

@@ -4,10 +4,9 @@
 import { beginMessage, endMessage, putBytes, putUint64, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { SqsDeliveryTag } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
 import { PurgeSqsQueueCommandSchema, PutSqsQueueCommandSchema } from "@corvo/gen/corvo/internal/v1/sqs_pb.js";
-import { EnqueueRequestReader, FetchBatchJobTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { FetchBatchJobTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { Verb } from "@corvo/protocol";
-import { readDocument } from "../../core/document.js";
 import { defineFeature, internalCommand, rawCommand } from "../../core/feature.js";
 import { findQueueNamed } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -18,7 +17,6 @@ import { noSuchQueue, purgeQueue, putQueue, settingsOf, settingsTable, sqsQueue,
 import { applyReceipts, showIfNeverHidden } from "./receipts.js";
 
 const { field } = EnqueueRequestSchema;
-const requestReader = new EnqueueRequestReader();
 
 export const sqs = defineFeature({
   tables: [settingsTable, keyTable],
@@ -47,11 +45,10 @@ export const sqs = defineFeature({
 });
 
 function describeLease(s: State, row: number, out: Writer): void {
-  const request = s.readRequest(row, requestReader);
-  const document = s.jobs.document(row) === 0 ? undefined : readDocument(s, row);
+  const { request, document, startedMs } = s.job(row);
   const at = beginMessage(out, FetchBatchJobTag.sqs);
-  if (request.sqsMessageEnd > request.sqsMessageStart) putBytes(out, SqsDeliveryTag.message, request.sqsMessageBytes);
-  putUint64(out, SqsDeliveryTag.firstReceivedMs, document?.firstReceivedMs || s.jobs.startedMs(row));
-  if (document?.hasDeadLetterSource) putBytes(out, SqsDeliveryTag.deadLetterSource, document.deadLetterSourceBytes);
+  if (request.hasSqsMessage) putBytes(out, SqsDeliveryTag.message, request.sqsMessageBytes);
+  putUint64(out, SqsDeliveryTag.firstReceivedMs, document.firstReceivedMs || startedMs);
+  if (document.hasDeadLetterSource) putBytes(out, SqsDeliveryTag.deadLetterSource, document.deadLetterSourceBytes);
   endMessage(out, at);
 }

@@ -1,6 +1,5 @@
 // Stores what SQS clients have set for a queue, and purges queues. Every queue is an SQS queue, with or without settings.
 
-import { SqsSettingsReader } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
 import {
   type PurgeSqsQueueCommand,
   PurgeSqsQueueResultSchema,
@@ -48,13 +47,6 @@ export function settingsOf(s: State, queue: Queue): RowIn<typeof settingsTable> 
   return settingsTable.find(s, queue.namespace, queue.ownBytes);
 }
 
-const settingsReader = new SqsSettingsReader();
-
-/** Every request of a client needs the settings, so they are read in place. The result is valid until the next call. */
-export function readSettings(row: RowIn<typeof settingsTable>): SqsSettingsReader {
-  return settingsReader.read(row.encoded);
-}
-
 export function noSuchQueue(name: string): Refusal {
   return refuse("NOT_FOUND", `The queue ${quoted(name)} does not exist.`, { field: "queue" });
 }
@@ -74,7 +66,7 @@ export function sqsQueue(s: State, tenant: Tenant, name: string): SqsQueueRecord
     createdMs: queue.createdMs,
     updatedMs: settings?.updatedMs ?? queue.createdMs,
     version: settings?.serial ?? 0,
-    document: settings ? readSettings(settings).document : "",
+    document: settings?.load().document ?? "",
     visible: queue.pending + queue.blocked,
     notVisible: queue.active + queue.retrying,
     delayed: queue.scheduled,

@@ -2,7 +2,7 @@
 // after its lease has expired, and with the receipt of an earlier delivery. It needs the flag `receivedOverSqs`, which a job
 // loses when one of Corvo's own workers fetches it.
 
-import { SqsReceiptReader, SqsReceiptsCommandReader } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
+import { type SqsReceiptReader, SqsReceiptsCommandReader } from "@corvo/gen/corvo/internal/v1/sqs_fast.js";
 import { SqsReceiptsResultSchema } from "@corvo/gen/corvo/internal/v1/sqs_pb.js";
 import { AckBatchItemReader, HeartbeatJobUpdateReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, isRefusal, type Refusal } from "@corvo/protocol";
@@ -25,16 +25,12 @@ import { isWorkflow } from "../../lifecycle/suspension.js";
 import { receiveCount } from "./dead-letters.js";
 import { levelRefusal, noSuchQueue } from "./queues.js";
 
-const emptyAck = new AckBatchItemReader().read(noBytes);
-const receiptReader = new SqsReceiptReader();
-
 export function applyReceipts(s: State, c: Command): Refusal | undefined {
   const r = c.read(new SqsReceiptsCommandReader());
   const queue = levelRefusal(s) ?? findQueueNamed(s, s.tenant, r.queueBytes) ?? noSuchQueue(r.queue);
   if (isRefusal(queue)) return queue;
   const failures: { index: number; refusal?: string }[] = [];
-  for (let index = 0; index < r.receiptsCount; index++) {
-    const receipt = receiptReader.read(r.buf, r.receiptsStart[index], r.receiptsEnd[index]);
+  for (const [index, receipt] of r.receipts.entries()) {
     const row = receivedJob(s, queue, receipt);
     // The client has finished with the message, so a lease that an operator has revoked can end.
     if (row === -1 && receipt.visibilityTimeout === 0)
@@ -63,6 +59,7 @@ function receivedJob(s: State, queue: Queue, { jobIdBytes, fence }: SqsReceiptRe
 
 function complete(s: State, row: number): Refusal | undefined {
   const state = s.jobs.state(row);
+  const emptyAck = new AckBatchItemReader().read(noBytes);
   if (state === JobState.active) {
     const acknowledged = acknowledge(s, row, emptyAck, commandFlags.absentResult);
     return isRefusal(acknowledged) ? acknowledged : undefined;
