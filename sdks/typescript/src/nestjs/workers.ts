@@ -1,7 +1,6 @@
 // The workers of a NestJS application, with their handlers and event listeners.
-
+import { clearTimeout, setTimeout } from "node:timers";
 import { Logger } from "@nestjs/common";
-import { clearTimeout, setTimeout } from "../core/real-timers.js";
 import {
   type ConnectOptions,
   CorvoClient,
